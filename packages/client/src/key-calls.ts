@@ -92,14 +92,15 @@ export class KeyCalls {
       };
     }
     const given = expect(settlement.answer, 'key');
-    const answer: KeyResult = behind && !given.timeout ? { ...given, region, behind: true } : { ...given, region };
+    // The spread comes last: what is added behind one gives each object a shape of its own, at five times the cost.
+    const answer: { -readonly [Name in keyof KeyResult]: KeyResult[Name] } = { region, ...given };
+    if (behind && !given.timeout) answer.behind = true;
     if (operation.kind !== 'get' && operation.kind !== 'read' && answer.version !== null)
       this.#seen.note(operation.key, answer.version, answer.receipt === undefined && answer.behind !== true);
-    if (isQuorumless(operation)) {
-      const { ticket: _, ...rest } = answer;
-      return rest;
-    }
-    return ticket === null || answer.ticket !== undefined ? answer : { ...answer, ticket };
+    if (!isQuorumless(operation)) {
+      if (ticket !== null) answer.ticket ??= ticket;
+    } else if (answer.ticket !== undefined) delete answer.ticket;
+    return answer;
   }
 
   /** Any operation, of any region or of one alone. It is looked at as a node would: rare ones are not worth checks of their own. */

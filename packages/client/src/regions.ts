@@ -202,14 +202,14 @@ export class Regions {
       const entry = new CallEntry(request, call, (settlement, answered) => {
         this.#callCount--;
         this.#bytes -= request.bytes;
-        const { ticket, region } = answered;
+        const { ticket, region, behind, sentMs } = answered;
         if (settlement.kind === 'failed') {
           const detail = detailFrom(settlement, { region, home: this.home });
           reject(new SkerryError({ ...settlement, detail, region, ...(ticket === null ? {} : { ticket }) }));
           return;
         }
         try {
-          resolve(finish({ settlement, ...answered }));
+          resolve(finish({ settlement, ticket, region, behind, sentMs }));
         } catch (error) {
           reject(error as Error);
         }

@@ -138,5 +138,7 @@ export function toEntry<F extends Form, E extends { readonly value: Uint8Array |
 ): Omit<E, 'value' | 'view'> & { readonly value: ValueOf<F> | null; readonly view?: View<ValueOf<F>> } {
   if (value === null) return { ...entry, value, ...(view === undefined ? {} : { view: toShown(view, form) }) };
   const shown = toShown({ type: 'register', value }, form);
-  return shown.type === 'register' ? { ...entry, value: shown.value } : { ...entry, value: null, view: shown };
+  return shown.type === 'register'
+    ? Object.assign(entry, { value: shown.value })
+    : { ...entry, value: null, view: shown };
 }

@@ -202,7 +202,11 @@ export class Requests {
     const ticket = (): string => ticketText({ region: options.region, partition: partition.id, ...id });
     const valueAt = (key: string): Value | null => read(key)?.value ?? null;
     const asker = this.#asker(handle, (end) =>
-      withLimit(writeAnswer(operation.kind, ticket, end), operation, { ...options, read: valueAt }),
+      withLimit(writeAnswer(operation.kind, ticket, end), operation, {
+        replica: options.replica,
+        limits: options.limits,
+        read: valueAt,
+      }),
     );
     if (this.#parts.transactions.submit(operation, { id, timeoutMs, asker })) return;
     if (command.kind === 'txn' && id.retry) readAnewIfForgotten(partition, command, { asker, timeoutMs });
@@ -217,7 +221,7 @@ export class Requests {
     const partition = this.#partitionOf(operation.key);
     const answer = this.#parts.keyReads.atOnce(partition, operation, request);
     if (answer !== null) this.#turn.answer(handle, answer);
-    else this.#parts.keyReads.read(partition, operation, { ...request, asking: this.#ask(handle) });
+    else this.#parts.keyReads.read(partition, operation, { asking: this.#ask(handle), ...request });
   }
 
   #receipt(handle: RequestHandle, text: string, wait: boolean, timeoutMs: number | null): void {

@@ -52,5 +52,5 @@ export function decodeBatch(bytes: Uint8Array): Batch {
   };
   const commands = Array.from({ length: reader.count() }, () => decodeCommand(reader));
   reader.end();
-  return { ...header, commands };
+  return { commands, ...header };
 }

@@ -270,7 +270,18 @@ export class Proposals implements ProposalQueue {
     if (head?.kind === 'fence') this.#releaseRevocation(head);
     const keys = keysToDecode(given.command, head?.kind);
     const decodes = given.decodes + readsToDecode(given.command, head?.kind, this.#partition.state.values.records);
-    const item = { ...given, head, leased: leasedIn(given.command, head?.kind), keys, decodes };
+    const { command, forward, from, write, operations } = given;
+    const item = {
+      command,
+      forward,
+      from,
+      write,
+      operations,
+      head,
+      leased: leasedIn(command, head?.kind),
+      keys,
+      decodes,
+    };
     this.#outboxBytes += item.command.length;
     if (this.#leaseEnds.holdsBack(item.command, head?.kind)) {
       this.#heldBack.push(item);
