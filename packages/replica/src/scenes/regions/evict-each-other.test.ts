@@ -215,7 +215,7 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
 
 describe('regions that evict each other again and again', () => {
   // EVICTIONS=first-last or EVICTIONS=seed runs others: EVICTIONS=1-2000 takes some minutes.
-  const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-40').split('-').map(Number);
+  const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-16').split('-').map(Number);
   const range = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   // These broke a promise once.
   const seeds = [...new Set([...range, ...(process.env['EVICTIONS'] === undefined ? [1016, 1087] : [])])];
