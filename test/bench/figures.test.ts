@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { figureKinds, figuresOf, figureTable } from './figures.ts';
 
 describe('figuresOf', () => {
-  test('lists every figure of the issue, also those that were not found', () => {
+  test('lists every figure, also those that were not found', () => {
     const figures = figuresOf({});
     expect(figures.map(({ id }) => id)).toEqual(Object.keys(figureKinds));
     expect(figures.every(({ value, verdict }) => value === null && verdict === 'not measured')).toBe(true);
@@ -13,9 +13,9 @@ describe('figuresOf', () => {
     ['set-vs-etcd', 9.99, 'reach'],
     ['set-vs-etcd', 6, 'reach'],
     ['set-vs-etcd', 5.99, 'missed'],
-    ['single-set-latency-vs-etcd', 0.35, 'aim'],
-    ['single-set-latency-vs-etcd', 0.36, 'reach'],
-    ['single-set-latency-vs-etcd', 0.61, 'missed'],
+    ['single-set-latency-vs-etcd', 0.5, 'aim'],
+    ['single-set-latency-vs-etcd', 0.51, 'reach'],
+    ['single-set-latency-vs-etcd', 0.81, 'missed'],
     ['ramp-success', 1, 'aim'],
     ['ramp-success', 0.99999, 'missed'],
   ] as const)('judges %s of %d as %s', (id, value, verdict) => {
@@ -34,12 +34,9 @@ describe('figureTable', () => {
 
   test('shows reach, aim, the figure with its range, and the verdict', () => {
     const spread = { median: 6.123, min: 5, max: 7.5 };
-    expect(rowOf({ 'set-vs-etcd': { value: 6.123, spread } }, "against etcd's better figure").slice(2, 6)).toEqual([
-      '≥ 6 ×',
-      '≥ 10 ×',
-      '6.12 × (5 × to 7.5 ×)',
-      'reach',
-    ]);
+    expect(
+      rowOf({ 'set-vs-etcd': { value: 6.123, spread, cold: 2 } }, "against etcd's better figure").slice(2, 7),
+    ).toEqual(['≥ 6 ×', '≥ 10 ×', '6.12 × (5 × to 7.5 ×)', 'reach', '2 ×']);
   });
 
   test('does not round a share up to all', () => {
@@ -49,6 +46,6 @@ describe('figureTable', () => {
 
   test('says why a figure is missing', () => {
     const row = rowOf({ 'set-vs-nats-always': { value: null, note: 'too old' } }, 'both syncing');
-    expect(row.slice(4, 7)).toEqual(['–', 'not measured', 'too old']);
+    expect(row.slice(4, 8)).toEqual(['–', 'not measured', '', 'too old']);
   });
 });

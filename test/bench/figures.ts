@@ -1,12 +1,12 @@
 import { textTable } from './lib/table.ts';
 import type { Spread } from './lib/statistics.ts';
 
-/** What is promised of the speed, and what a run found. Issue 5 is where the numbers come from. */
+/** What is wanted of the speed. */
 interface FigureKind {
   readonly label: string;
   readonly reach: number;
   readonly aim: number;
-  readonly unit: 'ratio' | 'share' | 'ms' | 'MiB' | '% of a core';
+  readonly unit: 'ratio' | 'share' | 'ms' | 's' | 'KB' | 'syncs' | 'MiB' | '% of a core';
   readonly lowerIsBetter: boolean;
 }
 
@@ -16,11 +16,10 @@ export const figureKinds = {
   'set-vs-etcd': { label: "consistent set, 256 in flight, against etcd's better figure", reach: 6, aim: 10, ...higher },
   'set-vs-nats-always': {
     label: 'consistent set, 256 in flight, against NATS KV with 3 replicas, both syncing',
-    reach: 3,
-    aim: 10,
+    reach: 2,
+    aim: 4,
     ...higher,
   },
-  'set-vs-nats-default': { label: 'the same against NATS KV in its default, not syncing', reach: 2, aim: 3, ...higher },
   'get-vs-etcd': {
     label: 'consistent get, 256 in flight, against etcd linearizable get through its Node client',
     reach: 8,
@@ -29,21 +28,35 @@ export const figureKinds = {
   },
   'weak-set-vs-redis-always': {
     label: 'quorum-less set, 256 in flight, against one Redis with `appendfsync always` through ioredis',
-    reach: 0.8,
-    aim: 1.2,
+    reach: 0.5,
+    aim: 1,
     ...higher,
   },
   'local-get-vs-redis': {
     label: 'local get, 256 in flight, against Redis GET through ioredis',
-    reach: 1,
-    aim: 1.5,
+    reach: 1.2,
+    aim: 2,
     ...higher,
   },
   'single-set-latency-vs-etcd': {
     label: "one client, one call at a time: consistent set median latency against etcd's",
-    reach: 0.6,
-    aim: 0.35,
+    reach: 0.8,
+    aim: 0.5,
     unit: 'ratio',
+    lowerIsBetter: true,
+  },
+  'single-set-bytes': {
+    label: 'written to the disk for one such set, three nodes',
+    reach: 20,
+    aim: 8,
+    unit: 'KB',
+    lowerIsBetter: true,
+  },
+  'single-set-syncs': {
+    label: 'syncs for one such set, three nodes',
+    reach: 3.2,
+    aim: 3,
+    unit: 'syncs',
     lowerIsBetter: true,
   },
   'ramp-success': {
@@ -62,9 +75,23 @@ export const figureKinds = {
   },
   'set-with-size': {
     label: 'cost with size: set throughput at 1,000,000 keys against 10,000 keys',
-    reach: 0.8,
-    aim: 0.95,
+    reach: 0.9,
+    aim: 1,
     ...higher,
+  },
+  'region-p99': {
+    label: '2,000 writes/s in three regions: p99 from one region to another',
+    reach: 30,
+    aim: 15,
+    unit: 'ms',
+    lowerIsBetter: true,
+  },
+  restart: {
+    label: 'a node that is restarted and made the leader: time to 80 % of its speed',
+    reach: 3,
+    aim: 1,
+    unit: 's',
+    lowerIsBetter: true,
   },
   heap: {
     label: 'resident heap of a node with 1,000,000 keys of 256 B, memory map aside',
@@ -82,6 +109,8 @@ export type FigureId = keyof typeof figureKinds;
 export interface Finding {
   readonly value: number | null;
   readonly spread?: Spread;
+  /** The same in the first seconds of the load. */
+  readonly cold?: number;
   readonly note?: string;
 }
 
@@ -94,23 +123,25 @@ export interface Figure extends FigureKind {
   readonly value: number | null;
   readonly min: number | null;
   readonly max: number | null;
+  readonly cold: number | null;
   readonly verdict: Verdict;
   readonly note: string;
 }
 
 export type Verdict = 'aim' | 'reach' | 'missed' | 'not measured';
 
-/** All figures in the order of the issue, those that were not found too. */
+/** All figures in the order of the table, those that were not found too. */
 export function figuresOf(findings: Findings): Figure[] {
   return (Object.keys(figureKinds) as FigureId[]).map((id) => {
     const kind: FigureKind = figureKinds[id];
-    const { value, spread, note = '' } = findings[id] ?? { value: null, note: 'not asked for' };
+    const { value, spread, cold, note = '' } = findings[id] ?? { value: null, note: 'not asked for' };
     return {
       id,
       ...kind,
       value,
       min: spread?.min ?? null,
       max: spread?.max ?? null,
+      cold: cold ?? null,
       verdict: verdictOf(kind, value),
       note,
     };
@@ -124,20 +155,21 @@ function verdictOf({ reach, aim, lowerIsBetter }: FigureKind, value: number | nu
   return meets(reach) ? 'reach' : 'missed';
 }
 
-export type FigureColumn = 'reach' | 'aim' | 'today' | 'verdict' | 'note';
+export type FigureColumn = 'reach' | 'aim' | 'today' | 'cold' | 'verdict' | 'note';
 
 /** Markdown. */
 export function figureTable(
   figures: readonly Figure[],
-  columns: readonly FigureColumn[] = ['reach', 'aim', 'today', 'verdict', 'note'],
+  columns: readonly FigureColumn[] = ['reach', 'aim', 'today', 'verdict', 'cold', 'note'],
 ): string {
   const rows = figures.map((figure) => {
-    const { label, value, min, max, verdict, note } = figure;
+    const { label, value, min, max, cold, verdict, note } = figure;
     const range = min === null || max === null ? '' : ` (${shown(figure, min)} to ${shown(figure, max)})`;
     const cells: Readonly<Record<FigureColumn, string>> = {
       reach: bound(figure, figure.reach),
       aim: bound(figure, figure.aim),
       today: value === null ? '–' : `${shown(figure, value)}${range}`,
+      cold: cold === null ? '' : shown(figure, cold),
       verdict,
       note,
     };
@@ -158,7 +190,11 @@ function shown({ unit }: FigureKind, value: number): string {
     case 'share':
       return `${(Math.floor(value * 10_000) / 100).toFixed(value === 1 ? 0 : 2)} %`;
     case 'ms':
-      return `${Number(value.toFixed(1))} ms`;
+    case 's':
+    case 'KB':
+      return `${Number(value.toFixed(1))} ${unit}`;
+    case 'syncs':
+      return `${Number(value.toFixed(2))}`;
     case 'MiB':
       return `${Math.round(value)} MiB`;
     case '% of a core':

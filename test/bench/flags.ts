@@ -6,7 +6,7 @@ import { workloadNames, workloads, type WorkloadName } from './lib/workloads.ts'
 export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [--workload set,get,…] [options]
 
   --quick               the table of figures, in less than ten minutes; takes --only, --rounds, --seconds
-  --part NAMES          of --quick: peers (beside the others, and idle), size, ramp; default all
+  --part NAMES          of --quick: peers (beside the others, and idle), size, ramp, regions, restart; default all
   --full                the table of figures, the experiments, and every load that docs/benchmarks names; --seconds and
                         --warm-up are of the loads (0.8 and 0.4)
   --minutes N           of --full: what would end later is left out, and named; default 35

@@ -69,7 +69,7 @@ function partsOf(flags: Flags, context: ModeContext): Part[] {
   const { systems } = context;
   const figures = {
     ...flags,
-    parts: ['peers', 'size'] as const,
+    parts: ['peers', 'size', 'regions', 'restart'] as const,
     ...(long ? { seconds: 3, warmUpSeconds: 1.5 } : { seconds: 2, warmUpSeconds: 1 }),
   };
   const ramped = systems.filter(({ id }) => id === 'skerry' || id === 'etcd');
@@ -79,7 +79,7 @@ function partsOf(flags: Flags, context: ModeContext): Part[] {
       seconds:
         ramped.length * (rampRates.length * rampStepSeconds + 40) +
         rounds * 18 * (figures.seconds + figures.warmUpSeconds + 1) +
-        150,
+        400,
       loads: [],
       run: async function* () {
         const ramps = await measureRamps({ ...context, systems: ramped }, rampStepSeconds);

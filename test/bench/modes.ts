@@ -24,7 +24,7 @@ export interface ModeContext {
   readonly say: (line: string) => void;
 }
 
-/** The times of `--quick` are chosen so that all of it takes less than ten minutes on two cores. */
+/** The times of `--quick` are chosen so that all of it takes less than twelve minutes on two cores. */
 export async function quick(
   flags: Flags,
   { systems, folder, say }: ModeContext,
@@ -41,7 +41,7 @@ export async function quick(
     measureMs: seconds * 1_000,
     warmUpMs: warmUpSeconds * 1_000,
     rampStepMs: 10_000,
-    idleMs: 20_000,
+    idleMs: 10_000,
   });
   const own = ramps.find(({ system }) => system === 'skerry');
   const figures = figuresOf({ ...found.findings, ...(own === undefined ? {} : rampFindings(own)) });

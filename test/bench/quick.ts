@@ -1,13 +1,17 @@
+import { delayName, regionSteady } from '../faults/region-steady.ts';
 import type { SystemUnderTest } from './clusters/cluster.ts';
 import { etcdOwnLoad, type OwnLoad } from './clusters/etcd-own-load.ts';
+import { bottleneckOf, compared, comparisons, diskFindings, type Comparison, type Shown } from './comparing.ts';
 import { measureIdle } from './experiments/idle.ts';
 import { ownMemoryMiB } from './experiments/memory.ts';
 import { measureRamp, type Ramp } from './experiments/ramp.ts';
-import type { FigureId, Finding, Findings } from './figures.ts';
+import { measureRestarts, secondsToSpeed } from './experiments/restart.ts';
+import type { Finding, Findings } from './figures.ts';
 import type { Run } from './generator.ts';
 import { MeasuredSystem, type Measurement } from './lib/measured-system.ts';
-import { interleaved, seriesOf, type Series } from './lib/rounds.ts';
-import { ratioByPairs } from './lib/statistics.ts';
+import { describe, interleaved, seriesOf, type Series } from './lib/rounds.ts';
+import { ratioByPairs, spreadOf } from './lib/statistics.ts';
+import { warmUp, type WarmUp } from './lib/warm-up.ts';
 import type { QuickPart } from './quick-parts.ts';
 import type { WorkloadName } from './lib/workloads.ts';
 
@@ -49,6 +53,8 @@ const measurers: Readonly<Record<QuickPart, (options: QuickOptions, results: Res
   peers: besidePeers,
   size: withSize,
   ramp: onFiveNodes,
+  regions: betweenRegions,
+  restart: afterRestart,
 };
 
 interface Results {
@@ -58,27 +64,9 @@ interface Results {
   readonly ramps: Ramp[];
 }
 
-/** What one figure compares: of ours, and of theirs. */
-interface Comparison {
-  readonly id: FigureId;
-  readonly peer: string;
-  readonly workload: WorkloadName;
-  readonly inFlight: number;
-}
-
-const comparisons: readonly Comparison[] = [
-  { id: 'set-vs-etcd', peer: 'etcd', workload: 'set', inFlight: 256 },
-  { id: 'set-vs-nats-always', peer: 'nats-always', workload: 'set', inFlight: 256 },
-  { id: 'set-vs-nats-default', peer: 'nats-default', workload: 'set', inFlight: 256 },
-  { id: 'get-vs-etcd', peer: 'etcd', workload: 'get', inFlight: 256 },
-  { id: 'weak-set-vs-redis-always', peer: 'redis-always', workload: 'weak-set', inFlight: 256 },
-  { id: 'local-get-vs-redis', peer: 'redis-always', workload: 'local-get', inFlight: 256 },
-  { id: 'single-set-latency-vs-etcd', peer: 'etcd', workload: 'set', inFlight: 1 },
-];
-
 /** All systems run at the same time, and one at a time has work: so one load follows the other within seconds. */
 async function besidePeers(options: QuickOptions, results: Results): Promise<void> {
-  const { systems, folder, rounds, say } = options;
+  const { systems, folder, say } = options;
   const wanted = systems.filter(({ id }) => id === 'skerry' || comparisons.some(({ peer }) => peer === id));
   const running: MeasuredSystem[] = [];
   /** Why a load could not be measured. */
@@ -92,23 +80,24 @@ async function besidePeers(options: QuickOptions, results: Results): Promise<voi
     }
     const skerry = running.find(({ system }) => system.id === 'skerry');
     if (skerry === undefined) throw new Error('the table of figures needs Skerry itself');
-    say('Waiting a minute until the nodes have settled…');
-    results.findings.idle = idleFinding(await measureIdle(skerry, options.idleMs));
-    for (const { workload, inFlight } of distinctLoads()) {
-      const peers = comparisons.filter((one) => one.workload === workload && one.inFlight === inFlight);
+    const shown = new Map<string, Shown[]>();
+    for (const load of distinctLoads()) {
+      const peers = comparisons.filter((one) => nameOf(one) === nameOf(load));
       const participants = running.filter(
         (measured) => measured === skerry || peers.some(({ peer }) => peer === measured.system.id),
       );
-      say(`${workload}, ${inFlight} in flight`);
-      const run = runOf(options, { workload, inFlight, keys: fewKeys });
+      say(`${load.workload}, ${load.inFlight} in flight`);
       try {
-        results.series[`${workload}-${inFlight}`] = await interleaved(participants, rounds, run, say);
+        const found = await coldAndHot(participants, runOf(options, { ...load, keys: fewKeys }), options);
+        shown.set(nameOf(load), found);
+        results.series[nameOf(load)] = found;
       } catch (error) {
         // The figures of other loads stand.
-        failures.set(`${workload}-${inFlight}`, (error as Error).message);
+        failures.set(nameOf(load), (error as Error).message);
         say(`FAILED: ${(error as Error).message}`);
       }
     }
+    const lastCallMs = performance.now();
     // Last, as what it writes and deletes slows etcd down for minutes.
     const etcd = running.find(({ system }) => system.id === 'etcd');
     if (etcd !== undefined && options.etcdctl !== null) {
@@ -116,28 +105,56 @@ async function besidePeers(options: QuickOptions, results: Results): Promise<voi
       results.etcdOwnLoad = await etcdOwnLoad(options.etcdctl, etcd.cluster.target.endpoints);
       say(`etcdctl check perf --load=${results.etcdOwnLoad.load}: ${results.etcdOwnLoad.writesPerSecond} writes/s`);
     }
-    for (const { id, peer, workload, inFlight } of comparisons) {
-      const series = results.series[`${workload}-${inFlight}`] ?? [];
-      const failure = failures.get(`${workload}-${inFlight}`);
-      results.findings[id] =
-        failure === undefined ? compared(id, series, peer, results.etcdOwnLoad) : { value: null, note: failure };
+    say('Nodes at rest, a minute after the last call…');
+    results.findings.idle = idleFinding(await measureIdle(skerry, { lastCallMs, measureMs: options.idleMs }));
+    for (const comparison of comparisons) {
+      const failure = failures.get(nameOf(comparison));
+      results.findings[comparison.id] =
+        failure === undefined
+          ? compared(comparison, shown.get(nameOf(comparison)) ?? [], results.etcdOwnLoad?.writesPerSecond ?? null)
+          : { value: null, note: failure };
     }
+    Object.assign(results.findings, diskFindings(shown.get(nameOf({ workload: 'set', inFlight: 1 })) ?? []));
   } finally {
     await Promise.all(running.map((measured) => measured.stop()));
   }
 }
 
-function distinctLoads(): { workload: WorkloadName; inFlight: number }[] {
-  const loads = new Map(
-    comparisons.map(({ workload, inFlight }) => [`${workload} ${inFlight}`, { workload, inFlight }]),
-  );
-  return [...loads.values()];
+/** Each system is warmed up until its figure stands still; then they take turns. */
+async function coldAndHot(
+  systems: readonly MeasuredSystem[],
+  run: Extract<Run, { kind: 'closed' }>,
+  { rounds, say }: QuickOptions,
+): Promise<Shown[]> {
+  const warmUps = new Map<string, WarmUp>();
+  for (const system of systems) {
+    const found = await warmUp(system, run);
+    if (found === null) continue;
+    say(`cold:    ${describe(found.cold)}; warm after ${found.seconds} s`);
+    warmUps.set(system.system.id, found);
+  }
+  const series = await interleaved(systems, rounds, run, say);
+  return series.map((one) => ({ ...one, warmUp: warmUps.get(one.system) as WarmUp }));
+}
+
+type Load = Pick<Comparison, 'workload' | 'inFlight'>;
+
+function nameOf({ workload, inFlight }: Load): string {
+  return `${workload}-${inFlight}`;
+}
+
+function distinctLoads(): Load[] {
+  return [
+    ...new Map(
+      comparisons.map(({ workload, inFlight }) => [nameOf({ workload, inFlight }), { workload, inFlight }]),
+    ).values(),
+  ];
 }
 
 function runOf(
   { warmUpMs, measureMs }: QuickOptions,
   { workload, inFlight, keys }: { readonly workload: WorkloadName; readonly inFlight: number; readonly keys: number },
-): Run {
+): Extract<Run, { kind: 'closed' }> {
   return {
     workload,
     inFlight,
@@ -149,39 +166,6 @@ function runOf(
     warmUpMs,
     measureMs,
   };
-}
-
-/** Ours to theirs, round by round; of throughputs, and of median latencies for a single caller. */
-function compared(id: FigureId, series: readonly Series[], peer: string, ownLoad: OwnLoad | null): Finding {
-  const ours = series.find(({ system }) => system === 'skerry');
-  const theirs = series.find(({ system }) => system === peer);
-  if (ours === undefined) return { value: null, note: 'Skerry was not measured' };
-  if (theirs === undefined) return { value: null, note: `${peer} is not installed` };
-  const notes = [busyNote(ours), busyNote(theirs), failedNote(ours), failedNote(theirs)].filter((note) => note !== '');
-  const valueOf = ({ perSecond, latency }: Measurement): number =>
-    id === 'single-set-latency-vs-etcd' ? latency.p50Ms : perSecond;
-  let others = theirs.rounds.map(valueOf);
-  if (id === 'set-vs-etcd') {
-    const own = ownLoad?.writesPerSecond ?? 0;
-    if (ownLoad === null) notes.push('etcd through its Node client alone: there is no etcdctl');
-    else if (others.some((value) => value < own)) notes.push(`etcd's figure is that of etcdctl check perf, ${own}/s`);
-    others = others.map((value) => Math.max(value, own));
-  }
-  const spread = ratioByPairs(ours.rounds.map(valueOf), others);
-  return { value: spread.median, spread, note: notes.join('; ') };
-}
-
-/** Above this the event loop of the generator has no room left, whatever the servers could do. */
-const busyMax = 0.95;
-
-function busyNote({ system, rounds }: Series): string {
-  const busy = Math.max(...rounds.map(({ clientBusy }) => clientBusy));
-  return busy < busyMax ? '' : `the client was the bottleneck of ${system} (${Math.round(busy * 100)} % busy)`;
-}
-
-function failedNote({ system, rounds }: Series): string {
-  const failed = rounds.reduce((sum, round) => sum + round.failed, 0);
-  return failed === 0 ? '' : `${failed} calls of ${system} failed`;
 }
 
 function idleFinding(percents: readonly number[]): Finding {
@@ -206,7 +190,7 @@ async function withSize(options: QuickOptions, { findings, series }: Results): P
       );
       running.push(measured);
       await measured.fill(keys, valueBytes);
-      await measured.quiet();
+      await warmUp(measured, runOf(options, { workload: 'set', inFlight: 256, keys }));
     }
     const [many, few] = running as [MeasuredSystem, MeasuredSystem];
     const found = new Map<MeasuredSystem, Measurement[]>([
@@ -222,7 +206,11 @@ async function withSize(options: QuickOptions, { findings, series }: Results): P
     }
     const perSecond = (measured: MeasuredSystem): number[] => (found.get(measured) ?? []).map((one) => one.perSecond);
     const spread = ratioByPairs(perSecond(many), perSecond(few));
-    findings['set-with-size'] = { value: spread.median, spread };
+    findings['set-with-size'] = {
+      value: spread.median,
+      spread,
+      note: `with many keys ${bottleneckOf(found.get(many) ?? [])}`,
+    };
     await many.quiet();
     const memory = many.cluster.processIds().map(ownMemoryMiB);
     findings.heap = {
@@ -241,6 +229,22 @@ async function onFiveNodes({ systems, folder, rampStepMs, say }: QuickOptions, r
   const ramp = await measureRamp(skerry, { stepMs: rampStepMs, folder });
   results.ramps.push(ramp);
   Object.assign(results.findings, rampFindings(ramp));
+}
+
+async function betweenRegions({ say }: QuickOptions, { findings }: Results): Promise<void> {
+  say('Three regions…');
+  const { figures, violations } = await regionSteady.run({ trials: 1, say });
+  const value = figures.find(({ name }) => name === `${delayName}, p99`)?.value ?? null;
+  findings['region-p99'] =
+    violations.length > 0
+      ? { value: null, note: violations.join('; ') }
+      : { value, note: 'nine nodes and four measuring processes on this machine' };
+}
+
+async function afterRestart({ rounds, folder, say }: QuickOptions, { findings }: Results): Promise<void> {
+  say('Restarts…');
+  const spread = spreadOf((await measureRestarts({ rounds, folder: `${folder}/restart`, say })).map(secondsToSpeed));
+  findings.restart = { value: spread.median, spread, note: 'from the start of its process, under 256 sets in flight' };
 }
 
 export function rampFindings({ steps, stepMs }: Ramp): Findings {

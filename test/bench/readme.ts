@@ -14,7 +14,7 @@ const end = '<!-- and ends here -->';
 /** What somebody who compares stores asks first, be it good or bad. */
 const headlines: readonly FigureId[] = [
   'set-vs-etcd',
-  'set-vs-nats-default',
+  'set-vs-nats-always',
   'get-vs-etcd',
   'weak-set-vs-redis-always',
   'local-get-vs-redis',

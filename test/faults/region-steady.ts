@@ -16,6 +16,7 @@ const lengthMs = 20_000;
 const warmUpMs = 20_000;
 const p99MsMax = 50;
 const shortVariant = { writesPerSecond: 150, lengthMs: 2_000, warmUpMs: 2_000 };
+export const delayName = 'acknowledged in one region to visible in another';
 /** Keys that each region's writer writes in turn. */
 const keyCount = 5_000;
 
@@ -61,7 +62,7 @@ async function run(cluster: Cluster, { trials, short = false, say }: ScenarioCon
   return {
     figures: [
       { name: 'writes acknowledged, all regions', value: Math.min(...rates), unit: 'per second' },
-      ...percentiles('acknowledged in one region to visible in another', delays.remote, { p99: p99MsMax }),
+      ...percentiles(delayName, delays.remote, { p99: p99MsMax }),
       { name: 'the same, worst p99 of a trial', value: Math.max(...worst), unit: 'ms' },
       ...percentiles('call to acknowledgement', delays.calls),
       { name: 'event loops of the measuring processes, worst p99', value: Math.max(...delays.loops), unit: 'ms' },

@@ -1,6 +1,5 @@
-import { join } from 'node:path';
 import { Region } from '../../faults/lib/region.ts';
-import { repositoryRoot } from '../lib/programs.ts';
+import { bundledSkerry } from '../lib/programs.ts';
 import type { SystemUnderTest } from './cluster.ts';
 
 export function skerrySystem(version: string): SystemUnderTest {
@@ -13,7 +12,7 @@ export function skerrySystem(version: string): SystemUnderTest {
     start: async ({ nodes, folder, nodeArgs }) => {
       const settings = { unsafeFaultInjection: false };
       // As people install it; a profile tells more of the packages, where each module is a file.
-      const bundled = { bin: join(repositoryRoot, 'dist', 'skerry', 'skerry.cjs') };
+      const bundled = { bin: bundledSkerry };
       const region = await Region.start({ nodes, folder, nodeArgs, settings, ...(nodeArgs.length > 0 ? {} : bundled) });
       return {
         target: { client: 'skerry', endpoints: region.nodes.map(({ clientUrl }) => clientUrl) },

@@ -6,9 +6,11 @@ import type { MeasuredSystem } from '../lib/measured-system.ts';
 const settleMs = 60_000;
 
 /** Percent of a core that each server of a settled cluster uses while nobody asks it anything: a minute after the last call. */
-export async function measureIdle(measured: MeasuredSystem, measureMs: number): Promise<number[]> {
-  await measured.quiet();
-  await pause(settleMs);
+export async function measureIdle(
+  measured: MeasuredSystem,
+  { lastCallMs, measureMs }: { readonly lastCallMs: number; readonly measureMs: number },
+): Promise<number[]> {
+  await pause(Math.max(0, lastCallMs + settleMs - performance.now()));
   const ids = measured.cluster.processIds();
   const before = ids.map(processorMs);
   const startMs = performance.now();

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { processorMs } from '../../faults/lib/processor-time.ts';
 import { Region } from '../../faults/lib/region.ts';
-import { repositoryRoot } from '../lib/programs.ts';
+import { bundledSkerry, repositoryRoot } from '../lib/programs.ts';
 import { spreadOf } from '../lib/statistics.ts';
 import { textTable } from '../lib/table.ts';
 
@@ -12,7 +12,7 @@ const value = 'x'.repeat(256);
 
 /** What nodes are started from. */
 const programs = {
-  'the bundle': join(repositoryRoot, 'dist', 'skerry', 'skerry.cjs'),
+  'the bundle': bundledSkerry,
   'the packages, a file for each module': join(repositoryRoot, 'packages', 'cli', 'bin', 'skerry.mjs'),
 } as const;
 

@@ -90,6 +90,11 @@ export class MeasuredSystem {
   /** One measurement of each step of an offered load, in turn. What the servers used is told of all steps together. */
   async measureSteps(run: Run): Promise<Measurement[] | null> {
     await this.quiet();
+    return this.measureNow(run);
+  }
+
+  /** The same without waiting for the servers to come to rest. */
+  async measureNow(run: Run): Promise<Measurement[] | null> {
     let before: Used | null = null;
     let after = this.#used();
     const results = await this.#generator.tell({ order: 'run', run }, lengthMsOf(run) + 60_000, (edge) => {

@@ -72,6 +72,9 @@ export const repositoryRoot: string = ['../../..', '../../../../..']
   .map((path) => fileURLToPath(new URL(path, import.meta.url)))
   .find((folder) => isRepository(folder)) as string;
 
+/** The command as people install it. */
+export const bundledSkerry: string = join(repositoryRoot, 'dist', 'skerry', 'skerry.cjs');
+
 function isRepository(folder: string): boolean {
   try {
     return (JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { name: string }).name === 'skerry';
