@@ -1,9 +1,9 @@
 /**
- * What it costs one node to store a set, by number of keys: the layer of runs on a real LMDB folder, fed as a replica feeds it
+ * What it costs one node to store a set, by number of keys: journal and tree in a real folder, fed as a replica feeds it
  * (log, feed, values, digests, receipts), as fast as the disk takes it, without raft and sockets. Prints CPU microseconds
  * and bytes handed to the file system per set, and how long commits take.
  *
- *   node test/bench/storage-cost.mjs [--keys 10000,1000000] [--sets 300000] [--runs-mib 8,12,32] [--value-bytes 256]
+ *   node test/bench/storage-cost.mjs [--keys 10000,1000000] [--sets 300000] [--file-mib 8,32] [--value-bytes 256]
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ const { values: options } = parseArgs({
   options: {
     keys: { type: 'string', default: '10000,1000000' },
     sets: { type: 'string', default: '300000' },
-    'runs-mib': { type: 'string', default: '8' },
+    'file-mib': { type: 'string', default: '8' },
     'value-bytes': { type: 'string', default: '256' },
   },
 });
@@ -30,14 +30,18 @@ const logCommitsKept = 400;
 /** What a record holds beside the value. */
 const stampBytes = 44;
 
-async function measure(keys, runsMib) {
+async function measure(keys, fileMib) {
   const folder = mkdtempSync(join(process.env['SKERRY_BENCH_FOLDER'] ?? tmpdir(), 'skerry-storage-'));
-  const storage = await openStorage({ folder, events: { onFull() {}, onCorrupt() {} } });
+  const storage = await openStorage({
+    folder,
+    events: { onFull() {}, onCorrupt() {} },
+    journalFileBytes: fileMib * 1_024 * 1_024,
+  });
   try {
     await fill(storage, keys);
-    const load = new Load(storage, keys, runsMib * 1_024 * 1_024);
-    // Until the runs are full.
-    await load.run(Math.max(60_000, (runsMib * 1_024 * 1_024) / 150));
+    const load = new Load(storage, keys);
+    // Until checkpoints have begun.
+    await load.run(Math.max(60_000, (fileMib * 1_024 * 1_024) / 150));
     load.commitMs.length = 0;
     const [cpuBefore, bytesBefore, startedMs] = [process.cpuUsage(), bytesHandedOver(), performance.now()];
     const sets = await load.run(Number(options.sets));
@@ -46,7 +50,7 @@ async function measure(keys, runsMib) {
     const sorted = load.commitMs.toSorted((a, b) => a - b);
     const at = (share) => sorted[Math.floor(sorted.length * share)].toFixed(1);
     console.log(
-      `${keys} keys, runs of ${runsMib} MiB: ${(user / sets).toFixed(1)} + ${(system / sets).toFixed(1)} µs per set, ` +
+      `${keys} keys, files of ${fileMib} MiB: ${(user / sets).toFixed(1)} + ${(system / sets).toFixed(1)} µs per set, ` +
         `${((bytesHandedOver() - bytesBefore) / sets).toFixed(0)} bytes, ${(sets / seconds).toFixed(0)} sets/s, ` +
         `commits ${at(0.5)} ms, p99 ${at(0.99)} ms`,
     );
@@ -67,10 +71,10 @@ class Load {
   commitMs = [];
   #commits = 0;
 
-  constructor(storage, keys, runsBytesMax) {
+  constructor(storage, keys) {
     this.storage = storage;
     this.keys = keys;
-    this.store = new StagedStore(storage, runsBytesMax);
+    this.store = new StagedStore(storage);
   }
 
   async run(sets) {
@@ -89,9 +93,9 @@ class Load {
       store.defer(`s/0000/0/b/${hex(Math.floor(Math.random() * 256), 2)}`, new Uint8Array(128));
     }
     store.defer(`s/0000/0/t/${hex(Math.floor((index * setsPerCommit) / 256), 12)}`, new Uint8Array(3_000));
-    store.deferDirect(`s/0000/0/f/${hex(index, 12)}`, new Uint8Array(setsPerCommit * 20));
+    store.defer(`s/0000/0/f/${hex(index, 12)}`, new Uint8Array(setsPerCommit * 20));
     if (index % commitsPerSave === 0) {
-      store.deferDirect('s/0000/0/h', new Uint8Array(100));
+      store.defer('s/0000/0/h', new Uint8Array(100));
       store.promoteDeferred();
     }
     const startedMs = performance.now();
@@ -119,5 +123,5 @@ function bytesHandedOver() {
   return Number(/^wchar: (\d+)$/m.exec(readFileSync('/proc/self/io', 'utf8'))[1]);
 }
 
-for (const runsMib of options['runs-mib'].split(',').map(Number))
-  for (const keys of options.keys.split(',').map(Number)) await measure(keys, runsMib);
+for (const fileMib of options['file-mib'].split(',').map(Number))
+  for (const keys of options.keys.split(',').map(Number)) await measure(keys, fileMib);

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { withRegion, type Region } from './lib/region.ts';
 import type { RegionNode } from './lib/region-node.ts';
@@ -8,6 +8,8 @@ import { lostAt, Writers } from './lib/writers.ts';
 
 const exitCodeCorrupt = 65;
 const valueBytes = 400;
+/** So small that of each trial some records are in the tree, and some in the journal. */
+const journalFileBytes = 128 * 1_024;
 /** From the place of a key to one within its value, which begins with the key, too. */
 const intoValueBytes = 60;
 
@@ -17,13 +19,14 @@ export const corrupt: Scenario = {
   summary:
     'a bit of a stopped node flips: it refuses to start and says where, and one command rebuilds it from its peers',
   trials: 12,
-  run: (context) => withRegion({}, (region) => run(region, context)),
+  run: (context) => withRegion({ settings: { journalFileBytes } }, (region) => run(region, context)),
 };
 
 async function run(region: Region, { trials, say }: ScenarioContext): Promise<Report> {
   const violations: string[] = [];
   const rebuilds: number[] = [];
   const all: { readonly prefix: string; readonly writers: Writers }[] = [];
+  const foundIn = new Set<string>();
   let unused = 0;
   for (let trial = 1; trial <= trials; trial++) {
     const prefix = `t${trial}/`;
@@ -37,7 +40,7 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
     note(await writers.finish());
     await region.settled();
     await (trial % 2 === 0 ? node.kill() : node.stop());
-    const where = flip(join(node.dataFolder, 'data.mdb'), trial);
+    const where = flip(node.dataFolder, trial);
     const survivors = region.others(node);
     const during = await Writers.start({ region, prefix: `${prefix}during/`, consistent: 4, quorumlessPerNode: 0 });
     all.push({ prefix, writers }, { prefix: `${prefix}during/`, writers: during });
@@ -46,11 +49,15 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
     const code = await Promise.race([node.ended, until('it to be up', () => node.isReady('local')).then(() => null)]);
     if (code === exitCodeCorrupt) {
       const said = node.log.slice(node.log.lastIndexOf('cannot start'));
-      if (!/is corrupt \(.*(page|key|meta).*\)/.test(said) || !said.includes('skerry server --rebuild'))
+      if (
+        !/is corrupt \(.*(page|key|meta|journal-\d+, byte).*\)/.test(said) ||
+        !said.includes('skerry server --rebuild')
+      )
         note([`it did not say what, where and how: ${said.slice(0, 300)}`]);
       const startMs = performance.now();
       node.start({ args: ['--rebuild', '--via', survivors.map(({ clientUrl }) => clientUrl).join(',')] });
       await until('it to be a voter again', () => isVoter(region, node));
+      foundIn.add(where.includes('journal') ? 'journal' : 'tree');
       rebuilds.push(performance.now() - startMs);
       note(asideProblems(node));
     } else if (code === null) {
@@ -79,7 +86,8 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
   await region.settled();
   for (const each of all)
     for (const node of region.nodes) violations.push(...(await lostAt(region, node, each.writers, each)));
-  if (rebuilds.length === 0) violations.push('no flip was found');
+  for (const part of trials > 1 ? ['tree', 'journal'] : ['tree'])
+    if (!foundIn.has(part)) violations.push(`no flip was found in the ${part}`);
   return report(
     [
       { name: 'bits flipped', value: trials, unit: 'count' },
@@ -97,19 +105,25 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
 }
 
 /**
- * Flips one bit anywhere in the file every third time, else of a record of this trial, in each copy of it: pages that were
- * replaced still have some. Returns where.
+ * In the journal and in the tree by turns, two trials each. In the tree: one bit anywhere in the file every third time, else of a record
+ * of this trial, in each copy of it: pages that were replaced still have some. Returns where.
  */
-function flip(path: string, trial: number): string {
-  const bytes = readFileSync(path);
+function flip(folder: string, trial: number): string {
+  const name = trial % 4 < 2 ? 'data.mdb' : oldestJournalFile(folder);
+  const bytes = readFileSync(join(folder, name));
   const places =
-    trial % 3 === 0
+    trial % 3 === 0 || !bytes.includes(`t${trial}/own/`)
       ? [Math.floor(Math.random() * bytes.length)]
       : copiesOfOneRecord(bytes, `t${trial}/own/`).map((at) => at + (trial % 2) * intoValueBytes);
-  const file = openSync(path, 'r+');
+  const file = openSync(join(folder, name), 'r+');
   for (const at of places) writeSync(file, Buffer.of((bytes[at] as number) ^ (1 << (trial % 8))), 0, 1, at);
   closeSync(file);
-  return `byte ${places.join(', ')} of ${bytes.length}`;
+  return `byte ${places.join(', ')} of ${bytes.length} of ${name}`;
+}
+
+function oldestJournalFile(folder: string): string {
+  const numbers = readdirSync(folder).flatMap((name) => /^journal-(\d+)$/.exec(name)?.[1] ?? []);
+  return `journal-${Math.min(...numbers.map(Number))}`;
 }
 
 /** Where a byte of it stands. */

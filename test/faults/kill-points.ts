@@ -28,22 +28,30 @@ const points: Readonly<Record<string, (scene: Scene, node: RegionNode) => Promis
   outbox: byItself,
   'remote-acknowledgement': byItself,
   'tombstone-collection': byItself,
+  'journal-append': byItself,
+  'journal-file-made': byItself,
+  'journal-file-ended': byItself,
+  checkpoint: byItself,
+  'checkpoint-noted': byItself,
+  'journal-file-removed': byItself,
 };
 const trials = Object.keys(points).length * moments.length;
 /** So few that a node that was away for a moment needs a snapshot. */
 const logKeepEntries = 60;
+/** So small that a file is full several times a second. */
+const journalFileBytes = 256 * 1_024;
 
 /** FAULTS F1 at named points: `lib/kill-point.mjs` says what they are. A node without that file has none of them. */
 export const killPoints: Scenario = {
   name: 'kill-points',
   summary:
-    'a node kills itself before, in and after each named step of storage: append, vote, apply, snapshot, promotion, …',
+    'a node kills itself before, in and after each named step of storage: append, vote, apply, snapshot, promotion, journal, checkpoint, …',
   trials,
   run: (context) =>
     withCluster(
       {
         sizes: [3, 1],
-        settings: { limits: { logKeepEntries }, timing: { tombstoneKeepMs: 300 } },
+        settings: { limits: { logKeepEntries }, timing: { tombstoneKeepMs: 300 }, journalFileBytes },
         nodeArgs: ['--import', pathToFileURL(besideSources('kill-point.mjs')).href],
       },
       (cluster) =>

@@ -17,7 +17,7 @@ export const mixedBuilds: Scenario = {
   run: async (context) => {
     const skipped = whyNoBuilds();
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    return withBuilds([commits.sameNumbers, commits.formatTwo], ([older = '', formatTwo = '']) =>
+    return withBuilds([commits.released, commits.formatTwo], ([older = '', formatTwo = '']) =>
       withRegion({ bin: older, spares: 1 }, (region) =>
         hurtAgainAndAgain(
           region,
@@ -60,6 +60,7 @@ function upgrading(
 async function inTurn({ region, sometimes }: Scene, nodes: readonly RegionNode[], bin: string): Promise<void> {
   for (const node of nodes) {
     await node.stop();
+    if (bin !== skerryBin && (await node.downgrade()) !== 0) throw new Error(`no downgrade: ${node.log.slice(-300)}`);
     node.start({ bin });
     // They are one region: the node has a quorum again, and every caller is served through it.
     await region.ready();

@@ -37,11 +37,11 @@ export const restartSize: Scenario = {
       }
       const keys = await countKeys(region);
       if (keys !== keyCount) violations.push(`${keys} keys are listed, not ${keyCount}`);
-      const runs = await metric(node, 'skerry_storage_runs_bytes');
+      const journal = await metric(node, 'skerry_storage_journal_bytes');
       return report(
         [
           { name: 'keys set', value: keyCount / fillSeconds, unit: 'per second' },
-          { name: 'written and not in its place yet', value: runs / mebibyte, unit: 'MiB', max: 40 },
+          { name: 'written and not in its place yet', value: journal / mebibyte, unit: 'MiB', max: 40 },
           ...spread('ready for local calls', local, { max: 3_000 }),
           ...spread('ready for consistent calls', consistent, { max: 3_000 }),
           ...memoryFigures(heap),

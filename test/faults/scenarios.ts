@@ -25,6 +25,7 @@ import { lostRegion } from './lost-region.ts';
 import { loudClient } from './loud-client.ts';
 import { manySockets } from './many-sockets.ts';
 import { membership } from './membership.ts';
+import { migration } from './migration.ts';
 import { mixedBuilds } from './mixed-builds.ts';
 import { mixedVersions } from './mixed-versions.ts';
 import { minorityWrites } from './minority.ts';
@@ -89,6 +90,7 @@ export const scenarios: readonly Scenario[] = [
   oddClients,
   mixedVersions,
   mixedBuilds,
+  migration,
   membership,
   lostFolders,
   brokerFaults,

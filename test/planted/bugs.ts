@@ -4,6 +4,7 @@ import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
 import { regionBugs } from './bugs-regions.ts';
 import { replicaBugs } from './bugs-replica.ts';
+import { storageBugs } from './bugs-storage.ts';
 import { transactionBugs } from './bugs-transactions.ts';
 import type { PlantedBug } from './lib/bug.ts';
 
@@ -15,4 +16,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...transactionBugs,
   ...placementBugs,
   ...mergeBugs,
+  ...storageBugs,
 ];

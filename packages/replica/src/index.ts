@@ -2,7 +2,6 @@ export { MemoryStorage } from './store/memory-storage.ts';
 export { OrderedMap } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
 export { features } from './state/features.ts';
-export { withoutRuns } from './store/runs.ts';
 export { decodeChanges, resolveChange } from './state/feed.ts';
 export {
   StorageCorruptError,

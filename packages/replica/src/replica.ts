@@ -61,7 +61,7 @@ export class Replica {
   #lastDurableMs = 0;
 
   constructor(options: ReplicaOptions, storage: StorageSource, now: Now) {
-    this.#turn = new Turn(options, new StagedStore(storage, options.limits.runsBytesMax), now);
+    this.#turn = new Turn(options, new StagedStore(storage), now);
     this.#turn.saveState = () => this.#saveState();
     this.#turn.clusterMs = () =>
       Math.max(0, ...this.#partitions.map(({ clusterTime }) => clusterTime.at(this.#turn.now.monoMs)));
@@ -385,7 +385,6 @@ export class Replica {
       region_stamps_ahead_total: this.#stampsAhead,
       clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,
       clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
-      storage_runs_bytes: this.#turn.store.runsBytes,
       storage_full: this.#turn.storageFull ? 1 : 0,
       peers_connected: this.#turn.connected.size,
       partitions_elsewhere: this.#places.awayCount,

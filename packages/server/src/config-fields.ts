@@ -6,6 +6,9 @@ import { dashed, environmentName, type ConfigFieldKind } from './config-text.ts'
 import { defaultClientLimits, defaultPeerLimits, type ClientLimits, type PeerLimits } from './limits.ts';
 import { readOrigin } from './origins.ts';
 
+/** Settings written for 23cddb2 may name it. */
+const limitsWithoutEffect: { readonly runsBytesMax: number } = { runsBytesMax: 8 * 1_024 * 1_024 };
+
 /** A node of the same region and where it listens for its peers. */
 export interface PeerAddress {
   readonly node: string;
@@ -58,11 +61,11 @@ export interface ServerConfig {
   readonly auditPrefixes: readonly string[];
   readonly logLevel: LogLevel;
   readonly timing: ReplicaTiming;
-  readonly limits: ReplicaLimits;
+  readonly limits: ReplicaLimits & typeof limitsWithoutEffect;
   readonly clientLimits: ClientLimits;
   readonly peerLimits: PeerLimits;
   readonly linkLimits: DirectLinkLimits;
-  readonly journal: boolean;
+  readonly journalFileBytes: number;
   readonly scrubIntervalMs: number;
   readonly stopMsMax: number;
   readonly unsafeFaultInjection: boolean;
@@ -271,13 +274,11 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ),
   logLevel: live(optional('text', z.enum(logLevels), 'info', 'trace, debug, info, warn, error, fatal or silent.')),
   timing: overrides(defaultTiming, 'Timing of the replica, by field name.', 'all'),
-  limits: overrides(defaultLimits, 'Limits of the replica, by field name.', [
-    'keyBytesMax',
-    'valueBytesMax',
-    'batchBytesMax',
-    'uncommittedBytesMax',
-    'runsBytesMax',
-  ]),
+  limits: overrides(
+    { ...defaultLimits, ...limitsWithoutEffect },
+    'Limits of the replica, by field name. runsBytesMax is taken, and has no effect.',
+    ['keyBytesMax', 'valueBytesMax', 'batchBytesMax', 'uncommittedBytesMax', 'runsBytesMax'],
+  ),
   clientLimits: overrides(defaultClientLimits, 'Limits of client connections, by field name.', [
     'frameBytesMax',
     'httpUnreadMs',
@@ -285,11 +286,14 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ]),
   peerLimits: overrides(defaultPeerLimits, 'Limits of connections between nodes, by field name.', ['frameBytesMax']),
   linkLimits: overrides(defaultDirectLinkLimits, 'Limits of direct links to other regions, by field name.', 'all'),
-  journal: optional(
-    'boolean',
-    z.boolean(),
-    false,
-    'The node writes each batch to a journal in its folder, with one sync, and to its database later. The folder is carried over at the start, either way.',
+  journalFileBytes: optional(
+    'number',
+    z
+      .int()
+      .min(64 * 1_024)
+      .max(256 * 1_024 * 1_024),
+    8 * 1_024 * 1_024,
+    'Size of each file of the journal. Up to six of them are on the disk, and five in memory.',
   ),
   scrubIntervalMs: optional(
     'number',

@@ -80,12 +80,16 @@ export async function startServer(
   const certificates = certificatesOf(config);
   const makeLink = parts.makeLink ?? (await loadLink(config));
   const early: EarlyEvents = { full: false, problem: null, server: null };
+  const fail = (problem: Error): void => {
+    early.problem ??= problem;
+    early.server?.fail(problem);
+  };
   const storage = await (
     parts.openStorage ??
     ((events) =>
       openStorage({
         folder: config.dataFolder,
-        journal: config.journal,
+        journalFileBytes: config.journalFileBytes,
         events,
         onOpenToOthers: (warning) => log.warn(warning),
       }))
@@ -94,10 +98,8 @@ export async function startServer(
       early.full = full;
       early.server?.setStorageFull(full);
     },
-    onCorrupt: (problem) => {
-      early.problem ??= problem;
-      early.server?.fail(problem);
-    },
+    onCorrupt: fail,
+    onFailed: fail,
   });
   const server = new NodeServer({
     config,

@@ -9,7 +9,7 @@ import {
 } from '@skerry/checkers';
 import { decodeOperation, decodeStamp, dotToText, stampToText } from '@skerry/crdt';
 import { decodeConfigState } from '@skerry/raft';
-import { decodeChanges, resolveChange, withoutRuns, type Effects, type PeerMessage } from '@skerry/replica';
+import { decodeChanges, resolveChange, type Effects, type PeerMessage } from '@skerry/replica';
 import { homeOf, type Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
 import type { Sometimes } from './sometimes.ts';
@@ -108,7 +108,7 @@ export class Observer {
 
   /** A process handed a batch to its disk. */
   written(machine: Machine, writes: Writes): void {
-    for (const { key, value } of withoutRuns(writes)) {
+    for (const { key, value } of writes) {
       if (key.startsWith('s/')) {
         if (value === null) continue;
         const letter = key.charAt(letterAt);
@@ -129,7 +129,7 @@ export class Observer {
   /** A batch became durable. */
   durable(machine: Machine, writes: Writes): void {
     let touched: Set<number> | null = null;
-    for (const { key, value } of withoutRuns(writes)) {
+    for (const { key, value } of writes) {
       if (key.startsWith('r/') && key.endsWith('/gen')) {
         const partition = partitionOf(key);
         this.#hashOf(machine, partition).generation = value?.[0] ?? 0;

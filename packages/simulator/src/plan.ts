@@ -109,6 +109,12 @@ const safetyMsMin = 4_000;
  */
 const groupMsMax = 150_000;
 
+/** Without its next draw, which nothing needs: seeds that tests name keep their worlds. */
+function skipping(random: SeededRandom): SeededRandom {
+  randomInt(random, 0, 3);
+  return random;
+}
+
 /** A swarm (Groce et al. 2012): each world has some of the faults and operations only, so that none hides another. */
 export function drawPlan(seed: number, random: SeededRandom): Plan {
   const isCalm = randomChance(random, 0.08);
@@ -138,14 +144,14 @@ export function drawPlan(seed: number, random: SeededRandom): Plan {
       maxClockSkewMs: randomPick(random, [0, 50, 500]),
       ...(randomChance(later, 0.6) ? coarseTicks : {}),
     },
-    limits: { ...drawLimits(random), runsBytesMax: randomPick(later, [0, 1_000, 10_000, 16 * 1_024 * 1_024]) },
+    limits: drawLimits(random),
     faults,
     faultEveryMs: randomPick(random, [150, 500, 1_500]),
     delayMs: isSlow ? { min: 2, max: 60 } : { min: 0.1, max: randomPick(random, [1, 3, 15]) },
     syncMs: { min: 0.1, max: randomPick(random, [0.5, 3, 20]) },
     messageFaultChance: randomPick(random, [0.01, 0.05, 0.2]) * (0.5 + randomFloat(random)),
     operations,
-    turnMsMax: randomPick(later, [0.35, 0.35, 1, 3]),
+    turnMsMax: randomPick(skipping(later), [0.35, 0.35, 1, 3]),
     users: null,
   };
   const plan = { ...drawn, ...drawRegions(seed, drawn) };

@@ -4,8 +4,8 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { StorageCorruptError } from '@skerry/replica';
 import { dataFileName } from './environment.ts';
 import { verifyFolder } from './guard.ts';
-import { openStorage } from './open-storage.ts';
 import { RecordedEvents, temporaryFolder } from './testing/folders.ts';
+import { openTree } from './testing/trees.ts';
 
 const pageBytes = 4_096;
 const recordCount = 3_000;
@@ -15,7 +15,7 @@ const key = (i: number): string => `${i % 10 === 0 ? 'log' : 'kv'}/${String(i).p
 /** The folder of a sound storage with small records, a few large ones, free pages, and a tree of three levels. */
 async function makeFolder(): Promise<string> {
   const folder = temporaryFolder();
-  const storage = await openStorage({ folder, events: new RecordedEvents() });
+  const storage = await openTree({ folder, events: new RecordedEvents() });
   for (let from = 0; from < recordCount; from += 500) {
     await storage.submit(Array.from({ length: 500 }, (_, i) => ({ key: key(from + i), value: value(from + i) })));
   }
@@ -52,8 +52,8 @@ function flipped(offset: number, bit = 0): Buffer {
   return data;
 }
 
-const openWith = (folder: string, verify = {}): ReturnType<typeof openStorage> =>
-  openStorage({ folder, events: new RecordedEvents(), verify });
+const openWith = (folder: string, verify = {}): ReturnType<typeof openTree> =>
+  openTree({ folder, events: new RecordedEvents(), verify });
 
 describe('a sound folder', () => {
   it('passes a full check, which counts every record and the identity', async () => {
@@ -93,7 +93,7 @@ describe('a flipped bit', () => {
   it('in a value is found by get, scan, view and scrub where the check did not come to it', async () => {
     const events = new RecordedEvents();
     const folder = folderWith(flipped(lastOffsetOf('value 2001 ')));
-    const storage = await openStorage({ folder, events, verify: { budgetMs: 0 } });
+    const storage = await openTree({ folder, events, verify: { budgetMs: 0 } });
     const view = storage.view();
     const reads = [
       () => storage.get(key(2_001)),

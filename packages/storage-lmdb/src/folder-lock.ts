@@ -26,8 +26,8 @@ export function lockFolder(folder: string): () => void {
   const path = join(folder, lockFileName);
   const ownPath = `${path}.${randomUUID()}`;
   const own = JSON.stringify(holderOf(process.pid));
-  writeFileSync(ownPath, own);
   try {
+    writeFileSync(ownPath, own);
     while (!linkUnlessThere(ownPath, path)) removeStale(path, folder);
   } finally {
     rmSync(ownPath, { force: true });

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { StorageFailedError } from '@skerry/replica';
 import { GroupCommit, type GroupSize } from './group-commit.ts';
 import { decodeKey, encodeBatch, type EncodedBatch } from './record.ts';
@@ -21,7 +21,7 @@ class FakeDisk {
     isOutOfSpace: (error) => error instanceof OutOfSpace,
     mayFit: (size) => this.free && this.fits(size),
     onStalled: (stalled) => this.stalls.push(stalled),
-    limits: { groupBytesMax: 100, retryMsMin: 1, retryMsMax: 4, gatherSubmits: 3, gatherMs: 20 },
+    limits: { groupBytesMax: 100, retryMsMin: 1, retryMsMax: 4 },
   });
 
   submit(name: string, valueBytes = 4): Promise<void> {
@@ -45,10 +45,6 @@ class FakeDisk {
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('GroupCommit', () => {
-  afterEach(() => {
-    vi.useRealTimers();
-  });
-
   it('puts submits of one call stack, and those that came during a commit, into one transaction', async () => {
     const disk = new FakeDisk();
     const first = [disk.submit('a'), disk.submit('b')];
@@ -71,21 +67,6 @@ describe('GroupCommit', () => {
       disk.submit('e', 10),
     ]);
     expect(disk.groups).toEqual([['a'], ['b'], ['c'], ['d', 'e']]);
-  });
-
-  it('lets submits gather after a transaction that took many, and not after one that took few', async () => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-    const disk = new FakeDisk();
-    await Promise.all([disk.submit('a'), disk.submit('b')]);
-    await disk.submit('c');
-    await Promise.all([disk.submit('d'), disk.submit('e'), disk.submit('f')]);
-    const gathered = [disk.submit('g')];
-    await vi.advanceTimersByTimeAsync(19);
-    gathered.push(disk.submit('h'));
-    expect(disk.groups).toEqual([['a', 'b'], ['c'], ['d', 'e', 'f']]);
-    await vi.advanceTimersByTimeAsync(1);
-    await Promise.all(gathered);
-    expect(disk.groups.at(-1)).toEqual(['g', 'h']);
   });
 
   it('never hands over a transaction before the one before it is settled', async () => {

@@ -11,10 +11,10 @@ import { decodeValue, encodeOwnKey, encodeValue } from './record.ts';
  * Counts up with each change of the records (commands in the log among them) or files after which an older version would misread what a newer one wrote, or
  * the other way round. `test/integration/versions` keeps a folder of each format, and says what to do when it fails.
  */
-export const formatVersion = 7;
+export const formatVersion = 8;
 
-/** The same with a journal beside `data.mdb`, which builds that know of none would pass over. */
-export const journalFormatVersion = 8;
+/** `data.mdb` without a journal beside it. Such a folder is carried over when it is opened, and a new one begins as one. */
+export const formatWithoutJournal = 7;
 
 export const identityFileName = 'SKERRY';
 
@@ -38,7 +38,7 @@ export function createIdentity(): StorageIdentity {
     replica: replicaId(randomBytes(6).readUIntBE(0, 6)),
     incarnation: randomUUID(),
     createdMs: Date.now(),
-    formatVersion,
+    formatVersion: formatWithoutJournal,
   };
 }
 
@@ -52,7 +52,7 @@ export function readIdentityFile(folder: string): StorageIdentity | null {
 /** Written aside, synced, then renamed: a crash leaves the whole file or none. */
 export function writeIdentityFile(folder: string, identity: StorageIdentity): void {
   const path = join(folder, identityFileName);
-  const file = openSync(`${path}.new`, 'w');
+  const file = openSync(`${path}.new`, 'w', 0o600);
   try {
     writeFileSync(file, `${JSON.stringify(identity, null, 2)}\n`);
     fsyncSync(file);
@@ -92,10 +92,10 @@ function parseIdentity(text: string, where: string): StorageIdentity {
     throw new StorageCorruptError(`the identity in ${where} is not JSON`, where);
   }
   const found = identity.formatVersion;
-  if (found !== formatVersion && found !== journalFormatVersion) {
+  if (found !== formatVersion && found !== formatWithoutJournal) {
     throw new StorageOpenError(
       'FORMAT_VERSION',
-      `the data folder has format ${String(found)}, this version of Skerry reads and writes formats ${formatVersion} and ${journalFormatVersion} alone. ` +
+      `the data folder has format ${String(found)}, this version of Skerry opens formats ${formatWithoutJournal} and ${formatVersion} alone. ` +
         'Nothing in it was changed: the version that made it opens it as before. docs/upgrading.md says how its data comes over',
     );
   }

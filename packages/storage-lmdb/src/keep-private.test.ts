@@ -20,7 +20,14 @@ async function modesWhileOpen(folder: string): Promise<{ modes: Record<string, s
   return { modes: { '.': modeOf(folder), ...modes }, warnings };
 }
 
-const closed = { '.': '700', LOCK: '600', SKERRY: '600', 'data.mdb': '600', 'data.mdb-lock': '600' };
+const closed = {
+  '.': '700',
+  LOCK: '600',
+  SKERRY: '600',
+  'data.mdb': '600',
+  'data.mdb-lock': '600',
+  'journal-1': '600',
+};
 
 describe('a data folder', () => {
   it('is for its owner alone, with all that is in it', async () => {

@@ -4,26 +4,31 @@ import { storageKeyBytesMax } from '@skerry/replica';
 import { survivesFullDisk } from './environment.ts';
 import { openStorage, type OpenStorageOptions } from './open-storage.ts';
 import { RecordedEvents, temporaryFolder } from './testing/folders.ts';
+import { openTree } from './testing/trees.ts';
 
 /** Files so small that the journal goes on in the next one every few batches. */
 const ways = [
-  { name: 'LmdbStorage', options: {}, inTree: 1 },
-  { name: 'JournalStorage', options: { journal: true, journalFileBytes: 32 * 1_024 }, inTree: 0 },
+  { name: 'LmdbStorage', opener: openTree, inTree: 1 },
+  {
+    name: 'JournalStorage',
+    opener: (options: OpenStorageOptions) => openStorage({ ...options, journalFileBytes: 32 * 1_024 }),
+    inTree: 0,
+  },
 ];
 
-async function lmdbHarness(folder: string, options: Partial<OpenStorageOptions>): Promise<StorageHarness> {
-  const storage = await openStorage({ folder, events: new RecordedEvents(), ...options });
+async function lmdbHarness(folder: string, opener: typeof openStorage): Promise<StorageHarness> {
+  const storage = await opener({ folder, events: new RecordedEvents() });
   return {
     storage,
     reopen: async () => {
       await storage.close();
-      return lmdbHarness(folder, options);
+      return lmdbHarness(folder, opener);
     },
     close: () => storage.close(),
   };
 }
 
-for (const { name, options } of ways) describeStorage(name, () => lmdbHarness(temporaryFolder(), options));
+for (const { name, opener } of ways) describeStorage(name, () => lmdbHarness(temporaryFolder(), opener));
 
 describe('a write that the system refused for want of space', () => {
   const errorOf = (text: string, code = 28): Error =>
@@ -46,9 +51,8 @@ describe('a write that the system refused for want of space', () => {
   });
 });
 
-describe.each(ways)('$name', ({ options, inTree }) => {
-  const open = (folder: string): ReturnType<typeof openStorage> =>
-    openStorage({ folder, events: new RecordedEvents(), ...options });
+describe.each(ways)('$name', ({ opener, inTree }) => {
+  const open = (folder: string): ReturnType<typeof openStorage> => opener({ folder, events: new RecordedEvents() });
 
   it('can be closed under an open view, and twice', async () => {
     const storage = await open(temporaryFolder());
@@ -132,7 +136,7 @@ describe.each(ways)('$name', ({ options, inTree }) => {
 
 describe('LmdbStorage', () => {
   it('gives the pages of views back when they are closed, of several of one moment too', async () => {
-    const storage = await openStorage({ folder: temporaryFolder(), events: new RecordedEvents() });
+    const storage = await openTree({ folder: temporaryFolder(), events: new RecordedEvents() });
     const overwrite = async (times: number): Promise<number> => {
       for (let i = 0; i < times; i++) await storage.submit([{ key: 'a', value: new Uint8Array(30_000).fill(i) }]);
       return (await storage.stats()).fileBytes;

@@ -15,24 +15,26 @@ import {
   environmentStats,
   errorNumber,
   errorNumberOf,
-  type Environment,
   survivesFullDisk,
 } from './environment.ts';
 import { GroupCommit, type GroupCommitLimits, type GroupSize } from './group-commit.ts';
 import type { StorageIdentity } from './identity.ts';
 import { encodeJournalState, type JournalState } from './journal/state.ts';
 import { LmdbReader } from './lmdb-reader.ts';
+import type { OpenFolder } from './open-folder.ts';
 import { encodeBatch, type EncodedBatch } from './record.ts';
 import { Scrubber, type ScrubProgress } from './scrub.ts';
 import { freeBytes, SpaceWatch } from './space-watch.ts';
 
 export interface StorageStats {
   readonly recordCount: number;
-  /** Bytes of pages in use; the file is larger by what is free for reuse. */
+  /** Bytes in use; the files are larger by what is free for reuse. */
   readonly bytesUsed: number;
   readonly fileBytes: number;
   /** Address space that is mapped; costs no memory. */
   readonly mapBytes: number;
+  /** Of the journal, what the tree may lack; it is in memory, too. */
+  readonly journalBytes: number;
   readonly syncCount: number;
   readonly lastSyncMs: number;
   readonly bytesWritten: number;
@@ -53,18 +55,11 @@ export interface FolderStorage extends Storage {
   scrub(options: { readonly budgetMs: number }): ScrubProgress;
 }
 
-export interface LmdbStorageParts {
-  readonly folder: string;
-  readonly environment: Environment;
-  readonly identity: StorageIdentity;
+export interface LmdbStorageParts extends OpenFolder {
   readonly events: StorageEvents;
-  readonly mapBytesMax: number;
   readonly reserveBytes: number;
   readonly spacePollMs: number;
   readonly groupCommitLimits: GroupCommitLimits;
-  /** Where the check at opening stopped; the scrubber goes on from there. */
-  readonly scrubFrom: string;
-  readonly unlock: () => void;
 }
 
 /** The identity lies among the records and is none of the replica's. */
@@ -79,7 +74,7 @@ const spacePerByte = 2;
 const spacePerRecord = 6 * 1_024;
 const spacePerGroup = 256 * 1_024;
 
-/** The replica's storage port on LMDB; made by `openStorage`. */
+/** The storage port on LMDB alone: the tree that the journal stands before. */
 export class LmdbStorage implements FolderStorage {
   readonly identity: StorageIdentity;
   readonly folder: string;
@@ -162,6 +157,7 @@ export class LmdbStorage implements FolderStorage {
       bytesUsed: pagesUsed * pageBytes,
       fileBytes: size,
       mapBytes,
+      journalBytes: 0,
       ...this.#commits.stats(),
     };
   }

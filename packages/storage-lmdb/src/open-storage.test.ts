@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { dataFileName } from './environment.ts';
 import { lockFileName } from './folder-lock.ts';
-import { formatVersion, identityFileName, journalFormatVersion } from './identity.ts';
+import { formatVersion, identityFileName } from './identity.ts';
 import type { FolderStorage } from './lmdb-storage.ts';
 import { openStorage } from './open-storage.ts';
 import { retireFolder } from './retire-folder.ts';
 import { RecordedEvents, temporaryFolder } from './testing/folders.ts';
+import { openTree } from './testing/trees.ts';
 
 const events = new RecordedEvents();
 const open = (folder: string, create = true): Promise<FolderStorage> => openStorage({ folder, events, create });
@@ -72,11 +73,11 @@ describe('the identity of a folder', () => {
 
   it('is completed when a crash left a folder without records half made', async () => {
     const folder = temporaryFolder();
-    const made = await open(folder);
+    const made = await openTree({ folder, events });
     await made.close();
     rmSync(join(folder, identityFileName));
     const again = await open(folder);
-    expect(again.identity).toEqual(made.identity);
+    expect(again.identity).toEqual({ ...made.identity, formatVersion });
     await again.close();
   });
 
@@ -84,7 +85,7 @@ describe('the identity of a folder', () => {
     const folder = await madeFolder();
     const path = join(folder, identityFileName);
     const identity = JSON.parse(readFileSync(path, 'utf8')) as object;
-    writeFileSync(path, JSON.stringify({ ...identity, formatVersion: journalFormatVersion + 1 }));
+    writeFileSync(path, JSON.stringify({ ...identity, formatVersion: formatVersion + 1 }));
     await expect(open(folder)).rejects.toMatchObject({ code: 'FORMAT_VERSION' });
   });
 

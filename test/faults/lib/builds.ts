@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 
 /** Commits of which builds are made, to meet this one. */
 export const commits = {
-  /** The oldest one of this format of folders, and of this version of the peer protocol. */
-  sameNumbers: 'a076ef5c1297dbccf87852054c56b73b681ba9eb',
+  /** Folders of format 7, and the peer protocol of this build. */
+  released: '23cddb24bbc71edfeb503204a2451a2ed75e7e01',
   /** Folders of format 2, and version 2 between peers. */
   formatTwo: '2f7715a1fc133ef750bb293d301096e209bc3b20',
 } as const;

@@ -28,14 +28,32 @@ const points = {
 const puts = (batch, key) => batch.some((write) => write.value !== null && key.test(write.key));
 const deletes = (batch, key) => batch.some((write) => write.value === null && key.test(write.key));
 
+/** The kind of a record of the journal; what a start writes anew is one piece. */
+const kindOf = (pieces) => (pieces.length > 1 ? ['file', 'batch', 'end'][pieces[0][26]] : null);
+
+/** Steps below the storage port: module, class, method, and whether a call is one. */
+const steps = {
+  'journal-append': ['journal/disk.js', 'FolderDisk', 'write', (file, at, pieces) => kindOf(pieces) === 'batch'],
+  'journal-file-made': ['journal/disk.js', 'FolderDisk', 'create', () => true],
+  'journal-file-ended': ['journal/disk.js', 'FolderDisk', 'write', (file, at, pieces) => kindOf(pieces) === 'end'],
+  checkpoint: ['lmdb-storage.js', 'LmdbStorage', 'submit', () => true],
+  'checkpoint-noted': ['lmdb-storage.js', 'LmdbStorage', 'writeJournalState', () => true],
+  'journal-file-removed': ['journal/disk.js', 'FolderDisk', 'remove', () => true],
+};
+
 if (name !== undefined) {
-  const isThere = points[name];
-  const { LmdbStorage } = await import(process.env.KILL_POINT_STORAGE);
-  const { submit } = LmdbStorage.prototype;
-  LmdbStorage.prototype.submit = function (batch) {
-    if (!isThere(batch, this)) return submit.call(this, batch);
+  const [module, owner, method, isThere] = steps[name] ?? [
+    'journal/journal-storage.js',
+    'JournalStorage',
+    'submit',
+    points[name],
+  ];
+  const { prototype } = (await import(new URL(module, process.env.KILL_POINT_STORAGE).href))[owner];
+  const original = prototype[method];
+  prototype[method] = function (...args) {
+    if (!isThere(...args, this)) return original.apply(this, args);
     if (moment === 'before') die();
-    const done = submit.call(this, batch);
+    const done = original.apply(this, args);
     // Of all that is in the middle of it: the records may be in memory, in part on disk, or synced.
     if (moment === 'under way') setTimeout(die, Math.random() * 2);
     return moment === 'after' ? done.then(die) : done;

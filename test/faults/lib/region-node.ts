@@ -156,6 +156,13 @@ export class RegionNode {
     });
   }
 
+  /** Carries the folder of a node that does not run back to the format of 23cddb2. Resolves to the exit code. */
+  downgrade(): Promise<number | null> {
+    this.start({ args: ['--downgrade'], bin: skerryBin });
+    this.#asked = true;
+    return this.#ended;
+  }
+
   /** SIGKILL; returns once the process is told, {@link ended} when it is gone. */
   kill(): Promise<number | null> {
     this.#asked = true;

@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
+import { HangingDisks } from '../../faults/lib/hanging-disk.ts';
 import { buildStorage, Child, childPath, hasCommand, remove, temporaryFolder } from './processes.ts';
 
 const events = { onFull: () => {}, onCorrupt: () => {} };
@@ -18,8 +18,8 @@ afterEach(() => remove(folder));
 
 describe.skipIf(!hasCommand('fiu-run'))('a sync that fails with EIO (skipped without fiu-run)', () => {
   it('rejects this and every later submit, shows nothing of them, and lets no rejection escape', async () => {
-    // failinfo is the errno: 5 is EIO.
-    const faults = 'enable name=posix/io/sync/fdatasync,failinfo=5';
+    // Records of the journal are written and synced by one call. failinfo is the errno: 5 is EIO.
+    const faults = 'enable name=posix/io/rw/pwritev,failinfo=5';
     const child = new Child('fiu-run', [
       '-x',
       '-c',
@@ -38,29 +38,11 @@ describe.skipIf(!hasCommand('fiu-run'))('a sync that fails with EIO (skipped wit
   });
 });
 
-const hangSource = `
-#define _GNU_SOURCE
-#include <stdlib.h>
-#include <unistd.h>
-#include <sys/syscall.h>
-static void wait_while_hanging(void) {
-  const char *path = getenv("HANG_FILE");
-  while (path && access(path, F_OK) == 0) usleep(2000);
-}
-int fdatasync(int fd) { wait_while_hanging(); return (int)syscall(SYS_fdatasync, fd); }
-int fsync(int fd) { wait_while_hanging(); return (int)syscall(SYS_fsync, fd); }
-`;
-
 describe.skipIf(!hasCommand('cc'))('a sync that hangs (skipped without a C compiler)', () => {
   it('blocks no event loop, resolves no submit, shows nothing of it, and shows for how long it has been hanging', async () => {
-    const library = join(folder, 'hang.so');
-    writeFileSync(join(folder, 'hang.c'), hangSource);
-    execFileSync('cc', ['-shared', '-fPIC', '-o', library, join(folder, 'hang.c')]);
-    const hangFile = join(folder, 'hang');
-    const child = new Child(process.execPath, [childPath, 'hanging', join(folder, 'node')], {
-      LD_PRELOAD: library,
-      HANG_FILE: hangFile,
-    });
+    const env = HangingDisks.build(folder)?.env('node') ?? {};
+    const hangFile = env['HANG_FILE'] ?? '';
+    const child = new Child(process.execPath, [childPath, 'hanging', join(folder, 'node')], env);
     await child.end();
     rmSync(hangFile, { force: true });
     expect(child.lines).toHaveLength(2);

@@ -11,9 +11,7 @@ const [mode, folder = ''] = process.argv.slice(2);
 const print = (line) => writeSync(1, `${line}\n`);
 const bytes = (/** @type {unknown} */ value) => new TextEncoder().encode(String(value));
 const events = { onFull: () => {}, onCorrupt: () => {} };
-/** JOURNAL is the size of its files; none: without a journal. */
-const journalFileBytes = Number(process.env['JOURNAL'] ?? 0);
-const options = { folder, events, ...(journalFileBytes > 0 ? { journal: true, journalFileBytes } : {}) };
+const options = { folder, events, journalFileBytes: 64 * 1_024 };
 
 process.on('unhandledRejection', (reason) => print(`unhandled ${String(reason)}`));
 

@@ -2,12 +2,21 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { randomInt, SeededRandom } from '../../../packages/base/src/index.ts';
 import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
 import { acknowledgedIn, checkBatches } from './batches.ts';
-import { buildStorage, Child, childPath, Ext4Disk, hasCommand, remove, temporaryFolder, ways } from './processes.ts';
+import {
+  buildStorage,
+  Child,
+  childPath,
+  Ext4Disk,
+  hasCommand,
+  remove,
+  temporaryFolder,
+  journalFileBytes,
+} from './processes.ts';
 
 const events = { onFull: () => {}, onCorrupt: () => {} };
 beforeAll(buildStorage);
 
-describe.each(ways)('a storage whose process is killed, $way', ({ options, env }) => {
+describe('a storage whose process is killed', () => {
   const rounds = 8;
   const folder = temporaryFolder();
   afterEach(() => remove(folder));
@@ -16,14 +25,14 @@ describe.each(ways)('a storage whose process is killed, $way', ({ options, env }
     const random = new SeededRandom(11);
     let acknowledged = -1;
     for (let round = 0; round < rounds; round++) {
-      const child = new Child(process.execPath, [childPath, 'submit', folder], env);
+      const child = new Child(process.execPath, [childPath, 'submit', folder]);
       const lines = 1 + randomInt(random, 1, 400);
       await child.until(() => child.lines.length >= lines);
       await child.kill();
       const acks = acknowledgedIn(child.lines);
       expect(acks.length, `round ${round}`).toBeGreaterThan(0);
       acknowledged = Math.max(acknowledged, ...acks);
-      const storage = await openStorage({ folder, events, ...options });
+      const storage = await openStorage({ folder, events, journalFileBytes });
       checkBatches(storage, acknowledged);
       await storage.close();
     }
@@ -36,16 +45,16 @@ describe.skipIf(disk === null)('a storage whose power is cut (skipped without lo
   const rounds = 8;
   afterAll(() => disk?.remove());
 
-  it.each(ways)(
-    'has every acknowledged batch, whole batches only, and no batch without those before it, $way',
+  it(
+    'has every acknowledged batch, whole batches only, and no batch without those before it',
     { timeout: 120_000 },
-    async ({ way, options, env }) => {
+    async () => {
       if (disk === null) return;
       const random = new SeededRandom(12);
       let acknowledged = -1;
       for (let round = 0; round < rounds; round++) {
         disk.mount();
-        const child = new Child(process.execPath, [childPath, 'submit', `${disk.folder}/${way}`], env);
+        const child = new Child(process.execPath, [childPath, 'submit', `${disk.folder}/node`]);
         const lines = 1 + randomInt(random, 1, 400);
         await child.until(() => child.lines.length >= lines);
         disk.cutPower();
@@ -55,7 +64,7 @@ describe.skipIf(disk === null)('a storage whose power is cut (skipped without lo
         expect(acks.length, `round ${round}`).toBeGreaterThan(0);
         acknowledged = Math.max(acknowledged, ...acks);
         disk.mount();
-        const storage = await openStorage({ folder: `${disk.folder}/${way}`, events, ...options });
+        const storage = await openStorage({ folder: `${disk.folder}/node`, events, journalFileBytes });
         checkBatches(storage, acknowledged);
         await storage.close();
         disk.unmount();

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { equalBytes, randomInt, randomPick, SeededRandom, type Random } from '../../../packages/base/src/index.ts';
 import { StorageCorruptError } from '../../../packages/replica/src/index.ts';
-import { openStorage, verifyFolder } from '../../../packages/storage-lmdb/src/index.ts';
+import { verifyFolder } from '../../../packages/storage-lmdb/src/index.ts';
+import { openTree } from '../../../packages/storage-lmdb/src/testing/trees.ts';
 import { remove, temporaryFolder } from './processes.ts';
 
 const rounds = 40;
@@ -34,12 +35,12 @@ const damages: readonly Damage[] = [
   },
 ];
 
-describe('damage at rest', () => {
+describe('damage to the tree at rest', () => {
   const folder = temporaryFolder();
   const path = join(folder, 'data.mdb');
   let sound = Buffer.alloc(0);
   beforeAll(async () => {
-    const storage = await openStorage({ folder, events });
+    const storage = await openTree({ folder, events });
     for (let from = 0; from < recordCount; from += 200) {
       await storage.submit(Array.from({ length: 200 }, (_, i) => ({ key: key(from + i), value: value(from + i) })));
     }
@@ -64,7 +65,7 @@ describe('damage at rest', () => {
   });
 
   async function expectAllRecords(what: string): Promise<void> {
-    const storage = await openStorage({ folder, events });
+    const storage = await openTree({ folder, events });
     const wrong: string[] = [];
     for (let i = 0; i < recordCount; i++) {
       const stored = storage.get(key(i));

@@ -1,9 +1,11 @@
-import { closeSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, ftruncateSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { StorageFailedError, type StorageWrite } from '../../../packages/replica/src/index.ts';
 import { openStorage, type FolderStorage, type OpenStorageOptions } from '../../../packages/storage-lmdb/src/index.ts';
-import { buildStorage, Child, childPath, mountTmpfs, remove, ways } from './processes.ts';
+import { FolderDisk } from '../../../packages/storage-lmdb/src/journal/disk.ts';
+import { openTree } from '../../../packages/storage-lmdb/src/testing/trees.ts';
+import { buildStorage, Child, childPath, journalFileBytes, mountTmpfs, remove } from './processes.ts';
 
 const kibibyte = 1_024;
 const disk = mountTmpfs(12 * 1_024 * kibibyte);
@@ -11,7 +13,7 @@ const disk = mountTmpfs(12 * 1_024 * kibibyte);
 beforeAll(buildStorage);
 afterAll(() => disk?.unmount());
 // Skipped where a tmpfs may not be mounted.
-describe.skipIf(disk === null).each(ways)('a storage on a full disk, $way', ({ options: way, env }) => {
+describe.skipIf(disk === null)('a storage on a full disk', () => {
   const folder = disk === null ? '' : join(disk.folder, 'node');
   const ballast = join(disk?.folder ?? '', 'ballast');
   let full: boolean[] = [];
@@ -23,7 +25,7 @@ describe.skipIf(disk === null).each(ways)('a storage on a full disk, $way', ({ o
       events: { onFull: (now) => full.push(now), onCorrupt: () => {} },
       reserveBytes: 0,
       spacePollMs: 20,
-      ...way,
+      journalFileBytes,
       ...options,
     });
   /** Leaves about this much of the disk. Threads of the storage write meanwhile, so it takes until nothing is left, and gives back. */
@@ -157,9 +159,33 @@ describe.skipIf(disk === null).each(ways)('a storage on a full disk, $way', ({ o
     expect(batchesIn(storage)).toEqual(upTo(acknowledged + 1));
   });
 
+  it('says so where a folder of format 7 has no room for its journal, and opens it whole when there is some', async () => {
+    const tree = await openTree({ folder, events: { onFull: () => {}, onCorrupt: () => {} } });
+    await tree.submit(batch(0));
+    await tree.close();
+    fill(60 * kibibyte);
+    await expect(open()).rejects.toMatchObject({
+      name: 'StorageFailedError',
+      message: expect.stringContaining('has no room for a journal'),
+    });
+    expect(JSON.parse(readFileSync(join(folder, 'SKERRY'), 'utf8'))).toMatchObject({ formatVersion: 7 });
+    rmSync(ballast);
+    storage = await open();
+    expect(batchesIn(storage)).toEqual([0]);
+  });
+
+  it('writes nothing for a file of the journal that cannot fit', async () => {
+    storage = await open();
+    fill(40 * kibibyte);
+    const written = (): number => Number(/^wchar: (\d+)$/m.exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
+    const before = written();
+    await expect(new FolderDisk(folder).create(9, new Uint8Array(4_096), journalFileBytes)).rejects.toThrow('no room');
+    expect(written() - before).toBeLessThan(20 * kibibyte);
+  });
+
   it('is closed while it waits for space, before its process ends', async () => {
     storage = await open();
-    const child = new Child(process.execPath, [childPath, 'full', join(disk?.folder ?? '', 'other')], env);
+    const child = new Child(process.execPath, [childPath, 'full', join(disk?.folder ?? '', 'other')]);
     await child.end();
     for (const name of ['other', 'other.ballast']) remove(join(disk?.folder ?? '', name));
     expect([child.lines, child.process.exitCode]).toEqual([['no space', 'closed'], 0]);

@@ -8,15 +8,8 @@ import { createInterface } from 'node:readline';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 export const childPath: string = fileURLToPath(new URL('./child.mjs', import.meta.url));
 
-/** What a storage is opened with, and the same for a {@link Child}. The files are so small that many go by. */
-export const ways = [
-  { way: 'without a journal', options: {}, env: {} },
-  {
-    way: 'with a journal',
-    options: { journal: true, journalFileBytes: 64 * 1_024 },
-    env: { JOURNAL: `${64 * 1_024}` },
-  },
-] as const;
+/** What a storage is opened with, here and in a {@link Child}: so small that many files go by. */
+export const journalFileBytes: number = 64 * 1_024;
 
 /** Brings the build that the children run up to date; what other packages have wrong does not matter here. */
 export function buildStorage(): void {

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatVersion, journalFormatVersion } from '@skerry/storage-lmdb';
+import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
 import { missing } from '../../faults/lib/kept.ts';
 import { Region } from '../../faults/lib/region.ts';
@@ -18,7 +18,7 @@ afterEach(async () => {
  * FAULTS F13: folders that builds of each format left behind. If those of this format cannot be opened any more, what was
  * changed needs a new format: raise `formatVersion` (and `peerProtocolVersion`, if records of the applied state are
  * concerned), make folders of it by `SKERRY_KEEP_FOLDERS=FORMAT npx vitest run --project integration test/integration/versions`,
- * leave the folder of n1 of the old ones where it is, and name the commit in `commits.sameNumbers` of test/faults/lib/builds.ts.
+ * leave the old ones where they are, and carry them over at the start.
  * What they do not hold they do not guard: commands of several regions, such as those of a re-seeding, are none of it. `SKERRY_BIN` names the `skerry.mjs` of another build to make them with.
  */
 const { SKERRY_KEEP_FOLDERS: keep, SKERRY_BIN: bin } = process.env;
@@ -29,24 +29,36 @@ test.runIf(keep !== undefined)('keeps the folders of a format', async () => {
 
 describe('data folders that an older build left behind', { timeout: 120_000 }, () => {
   test.each([
+    [formatWithoutJournal, false],
     [formatVersion, false],
-    [journalFormatVersion, true],
-    [journalFormatVersion, false],
-  ])('are opened with all that is in them, if they have format %i (journal: %s)', async (format, journal) => {
-    region = await Region.start({ folder: unpack(format), settings: { ...settings, journal } });
-    const lost = await missing(region, readKept(format)).catch((error: unknown) => [String(error)]);
-    region.requireNoCrash();
-    expect(lost).toEqual([]);
-    const db = await region.client();
-    // What a newer build writes comes after all that the older one wrote.
-    await db.set('kept/promoted', 'anew');
-    await db.counter('kept/counter').add(1);
-    expect((await db.get('kept/promoted')).value).toBe('anew');
-    expect((await db.counter('kept/counter').get()).value).toBe(6n);
-  });
+    [formatVersion, true],
+  ])(
+    'are opened with all that is in them, if they have format %i (downgraded first: %s)',
+    async (format, isDowngraded) => {
+      region = await Region.plan({ folder: unpack(format), settings });
+      for (const node of region.nodes) {
+        if (isDowngraded) {
+          expect(await node.downgrade()).toBe(0);
+          expect(readdirSync(node.dataFolder).filter((name) => name.startsWith('journal'))).toEqual([]);
+          expect(node.log).toContain(`${node.dataFolder} has format 7`);
+        }
+        node.start();
+      }
+      await region.ready();
+      const lost = await missing(region, readKept(format)).catch((error: unknown) => [String(error)]);
+      region.requireNoCrash();
+      expect(lost).toEqual([]);
+      const db = await region.client();
+      // What a newer build writes comes after all that the older one wrote.
+      await db.set('kept/promoted', 'anew');
+      await db.counter('kept/counter').add(1);
+      expect((await db.get('kept/promoted')).value).toBe('anew');
+      expect((await db.counter('kept/counter').get()).value).toBe(6n);
+    },
+  );
 
   test('are not opened with other settings than they were made with, though they have none written down', async () => {
-    region = await Region.plan({ folder: unpack(formatVersion), settings: { ...settings, partitions: 3 } });
+    region = await Region.plan({ folder: unpack(formatWithoutJournal), settings: { ...settings, partitions: 3 } });
     const [node] = region.nodes;
     if (node === undefined) throw new Error('a region has nodes');
     node.start();
@@ -57,7 +69,7 @@ describe('data folders that an older build left behind', { timeout: 120_000 }, (
     expect(node.log).toContain('holds the data of region faults, not of elsewhere: start with --region faults');
   });
 
-  const older = Array.from({ length: formatVersion - 1 }, (_, index) => index + 1);
+  const older = Array.from({ length: formatWithoutJournal - 1 }, (_, index) => index + 1);
   test.each(older)('are refused, untouched and with what to do, if they have format %i', async (format) => {
     region = await Region.plan({ folder: unpack(format), settings });
     const [node] = region.nodes;
@@ -66,7 +78,7 @@ describe('data folders that an older build left behind', { timeout: 120_000 }, (
     const before = stored();
     node.start();
     expect(await node.ended).toBe(1);
-    expect(node.log).toContain(`format ${format}, this version of Skerry reads and writes formats 7 and 8 alone`);
+    expect(node.log).toContain(`format ${format}, this version of Skerry opens formats 7 and 8 alone`);
     expect(node.log).toContain('docs/upgrading.md says how');
     expect(stored().equals(before)).toBe(true);
   });

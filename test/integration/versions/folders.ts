@@ -2,7 +2,6 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { journalFormatVersion } from '@skerry/storage-lmdb';
 import { fill, type Kept } from '../../faults/lib/kept.ts';
 import { Region, type RegionOptions } from '../../faults/lib/region.ts';
 
@@ -37,7 +36,7 @@ export function unpack(format: number): string {
 /** Runs a region of the build whose `skerry` command is `bin`, fills it, and keeps what it leaves behind. */
 export async function keepFolders(format: number, options: Pick<RegionOptions, 'bin'>): Promise<void> {
   const region = await Region.start({
-    settings: { ...settings, journal: format === journalFormatVersion },
+    settings,
     ...options,
   });
   try {

@@ -15,7 +15,7 @@ import { visible } from '../output.ts';
 import type { RebuildPeers } from '../server/rebuild.ts';
 import { readServerSettings } from '../server/settings-file.ts';
 import { configTable, hidden } from '../server/print-config.ts';
-import { runServer } from '../server/run-server.ts';
+import { downgrade, runServer } from '../server/run-server.ts';
 import { dataDirOf } from '../settings.ts';
 
 interface ServerFlags {
@@ -24,6 +24,7 @@ interface ServerFlags {
   readonly newRegion?: boolean;
   readonly soleSurvivor?: boolean;
   readonly printConfig?: boolean;
+  readonly downgrade?: boolean;
   readonly via?: string;
   readonly [field: string]: unknown;
 }
@@ -35,6 +36,7 @@ export function serverCommand(context: CliContext): Command {
       'JSON or YAML file with the same settings; a flag wins over the environment, that over the file',
     )
     .option('--print-config', 'show every setting, with its value and where that comes from, and start nothing')
+    .option('--downgrade', 'carry the data folder back to format 7, which older builds open, and start nothing')
     .option('--rebuild', "set this node's data aside and fetch everything again from its peers")
     .option(
       '--new-region',
@@ -65,7 +67,9 @@ Examples:
     const { rebuild = false, newRegion = false, soleSurvivor = false } = flags;
     if ([rebuild, newRegion, soleSurvivor].filter(Boolean).length > 1)
       throw new CliError('of --rebuild, --new-region and --sole-survivor only one can be meant');
-    return runServer(config, {
+    if (flags.downgrade === true && (rebuild || newRegion || soleSurvivor))
+      throw new CliError('--downgrade starts nothing: leave --rebuild, --new-region and --sole-survivor out');
+    return (flags.downgrade === true ? downgrade : runServer)(config, {
       terminal: context.terminal,
       order: newRegion ? 'newRegion' : soleSurvivor ? 'soleSurvivor' : null,
       rebuild: flags.rebuild === true ? peersOf(config, flags, context) : null,
@@ -116,7 +120,7 @@ function peersOf(config: ServerConfig, flags: ServerFlags, context: CliContext):
 }
 
 /** The flags that were given, so that the command line for a rebuild can be copied. */
-function hintFlags({ rebuild: _, newRegion: __, soleSurvivor: ___, ...flags }: ServerFlags): string[] {
+function hintFlags({ rebuild: _, newRegion: __, soleSurvivor: ___, downgrade: ____, ...flags }: ServerFlags): string[] {
   const names = new Map(describeConfig().map(({ field, flag }) => [field as string, flag]));
   return Object.entries(flags).map(([field, value]) => {
     const flag = names.get(field) ?? `--${field}`;
@@ -144,7 +148,16 @@ async function configOf(flags: ServerFlags, context: CliContext): Promise<Server
 
 /** Throws `ConfigError` where they cannot be used. */
 async function readConfig(
-  { config, rebuild: _, newRegion: __, soleSurvivor: ___, via: ____, printConfig: _____, ...flags }: ServerFlags,
+  {
+    config,
+    rebuild: _,
+    newRegion: __,
+    soleSurvivor: ___,
+    via: ____,
+    printConfig: _____,
+    downgrade: ______,
+    ...flags
+  }: ServerFlags,
   { terminal }: CliContext,
 ): Promise<ServerConfig> {
   const file = config === undefined ? {} : await readConfigFile(config);

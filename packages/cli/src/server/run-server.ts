@@ -1,4 +1,5 @@
 import { exitCodes, startServer, type RunningServer, type ServerConfig, type StartOrder } from '@skerry/server';
+import { downgradeFolder, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { visible } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { onHangUp } from './hang-up.ts';
@@ -46,8 +47,21 @@ export async function runServer(config: ServerConfig, options: RunServerOptions)
       }),
     });
   } catch (error) {
-    return reportStartFailure(error, config, options);
+    return reportFailure(error, config, { ...options, what: 'cannot start' });
   }
+}
+
+/** Makes the folder of a node that does not run one that older builds open; resolves to the exit code. */
+export async function downgrade(config: ServerConfig, options: RunServerOptions): Promise<number> {
+  try {
+    await downgradeFolder(config.dataFolder);
+  } catch (error) {
+    return reportFailure(error, config, { ...options, what: 'cannot be downgraded' });
+  }
+  options.terminal.out(
+    `${visible(config.dataFolder)} has format ${formatWithoutJournal}: start the older build on it. This one would carry it over again\n`,
+  );
+  return 0;
 }
 
 async function prepareRebuild(config: ServerConfig, peers: RebuildPeers, terminal: Terminal): Promise<ServerConfig> {
@@ -124,10 +138,14 @@ function reportCatchUp(server: RunningServer, terminal: Terminal, stop: AbortSig
   timer.unref();
 }
 
-function reportStartFailure(error: unknown, config: ServerConfig, { terminal, rebuildHint }: RunServerOptions): number {
+function reportFailure(
+  error: unknown,
+  config: ServerConfig,
+  { terminal, rebuildHint, what }: RunServerOptions & { readonly what: string },
+): number {
   const { name, message, code, where } = error as Error & { code?: string; where?: string };
   const say = (text: string): void => {
-    terminal.err(`skerry: ${config.node} cannot start: ${visible(text)}\n`);
+    terminal.err(`skerry: ${config.node} ${what}: ${visible(text)}\n`);
   };
   if (name === 'StorageCorruptError' || code === 'IDENTITY_MISMATCH') {
     say(`its data in ${config.dataFolder} is corrupt${where === undefined ? '' : ` (${where})`}: ${message}`);

@@ -40,6 +40,11 @@ export interface StorageView extends StorageReader {
 
 export interface StorageSource extends StorageReader {
   view(): StorageView;
+  /**
+   * The durable value, if it is in memory that stays as it is: it may be kept without a copy. Null: the key is known to be deleted.
+   * Undefined: {@link get} has to be asked.
+   */
+  getHeld?(key: string): Uint8Array | null | undefined;
 }
 
 export interface Storage extends StorageSource {
@@ -61,6 +66,8 @@ export interface StorageEvents {
   onFull(full: boolean): void;
   /** A read met a record whose checksum does not match. The node must stop and be rebuilt from its peers. */
   onCorrupt(problem: StorageCorruptError): void;
+  /** Work that no submit waits for has failed; each later submit rejects. The node must stop now. */
+  onFailed?(failure: StorageFailedError): void;
 }
 
 /** The disk failed in a way after which its content is unknown until the folder is opened anew. */

@@ -43,9 +43,9 @@ function textOf(record: KeyRecord | null): string | null {
   return bytes === null ? null : utf8Decode(bytes);
 }
 
-function made(runsBytesMax = 1_000_000): { memory: Memory; records: KeyRecords; save: () => void } {
+function made(): { memory: Memory; records: KeyRecords; save: () => void } {
   const memory = new Memory();
-  const store = new StagedStore(memory, runsBytesMax);
+  const store = new StagedStore(memory);
   const save = (): void => {
     store.promoteDeferred();
     const batch = store.takeBatch();
@@ -74,8 +74,7 @@ describe('the records of keys', () => {
   });
 
   it('are the last that were put, also when many others were in between, and none once deleted', () => {
-    // Few stay in runs, so most are read from their places again.
-    const { records, save } = made(2_000);
+    const { records, save } = made();
     for (let i = 0; i < 400; i++) {
       if (i % 3 > 0) records.read('a');
       records.put(`k${i % 90}`, recordOf(`value ${i}`));

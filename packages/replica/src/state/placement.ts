@@ -70,13 +70,13 @@ export class Placement {
   setRules(rules: PlacementRules): void {
     const writer = new ByteWriter();
     rulesLayout.write(writer, rules);
-    this.#store.deferDirect(this.#keyOf(0), writer.finish());
+    this.#store.defer(this.#keyOf(0), writer.finish());
   }
 
   setHolders(partition: number, holders: readonly NodeId[]): void {
     const writer = new ByteWriter();
     nodes.write(writer, holders);
-    this.#store.deferDirect(this.#keyOf(partition), writer.finish());
+    this.#store.defer(this.#keyOf(partition), writer.finish());
   }
 
   /** `traits` null: the member has none any more. */
@@ -86,7 +86,7 @@ export class Placement {
     if (traits === null && others.length === before.length) return;
     const writer = new ByteWriter();
     allTraits.write(writer, traits === null ? others : [...others, traits]);
-    this.#store.deferDirect(this.#traitsKey, writer.finish());
+    this.#store.defer(this.#traitsKey, writer.finish());
   }
 
   #traits(): MemberTraits[] {

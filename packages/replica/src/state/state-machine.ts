@@ -123,7 +123,7 @@ export class StateMachine implements Machine {
     }
     this.outcome.settled.push(...this.regions.arrivals.takeSettled());
     const { changes, conflicts, stampsAhead } = this.values.end();
-    if (changes.length > 0) this.store.deferDirect(this.keys.feed(index), encodeChanges(changes, entry));
+    if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));
     return { index, ...this.outcome, changes, conflicts, stampsAhead };
   }
 
@@ -133,7 +133,7 @@ export class StateMachine implements Machine {
     this.receipts.save();
     this.values.digests.save();
     if (!this.#headerDirty) return;
-    this.store.deferDirect(this.keys.header, encodeHeader(this.header));
+    this.store.defer(this.keys.header, encodeHeader(this.header));
     this.#headerDirty = false;
   }
 
@@ -150,7 +150,7 @@ export class StateMachine implements Machine {
       from: this.keys.feed(this.header.feedFirst),
       to: this.keys.feed(index + 1),
     })) {
-      this.store.deferDeleteDirect(key);
+      this.store.deferDelete(key);
     }
     this.header.feedFirst = index + 1;
     this.#headerDirty = true;

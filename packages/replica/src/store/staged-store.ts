@@ -1,20 +1,21 @@
 import { assert } from '@skerry/base';
 import { OrderedMap } from './ordered-map.ts';
 import type { StorageRange, StorageReader, StorageRecord, StorageSource, StorageWrite } from '../ports/storage.ts';
-import { RunStore, type LazyWrites } from './runs.ts';
 import { scanOver } from './scan-over.ts';
 
 /** A record that is made when it is first wanted. */
 type Made = () => Uint8Array;
 
 interface Staged {
-  /** null: deleted. */
+  readonly key: string;
+  /** null: deleted. Made by the time it enters a batch, and unchanged from then on. */
   value: Uint8Array | null | Made;
-  /** Batch that carries the write; {@link deferred} while it is in none. */
-  batch: number;
+  /** It is in no batch yet. */
+  isDeferred: boolean;
+  /** A later write of the key stands in the overlay. */
+  isOvertaken: boolean;
 }
 
-const deferred = -1;
 /** What a change of a value that is made later counts for: about as much as the change, and not as the value. */
 const madeBytes = 128;
 
@@ -23,57 +24,41 @@ const madeBytes = 128;
  *
  * - `put` and `delete` go into the next batch: what must be durable before something is sent or acknowledged (log, hard
  *   state, pending writes).
- * - `defer` and `deferDelete` wait for {@link promoteDeferred}: applied state, which the log can make again. Changes of
- *   one key in between cost one write. All deferred writes enter one batch together, so the applied index and the
- *   data are never apart (etcd #13766). They go into runs ({@link RunStore}), or, where their keys come in order anyway,
- *   with `deferDirect` straight into the tree: use it for all records of such a kind or for none.
+ * - `defer` and `deferDelete` wait for {@link promoteDeferred}: applied state, which the log can make again, and which would
+ *   cost each call a second sync. Changes of one key in between cost one write. All deferred writes enter one batch together, so
+ *   the applied index and the data are never apart (etcd #13766).
  */
 export class StagedStore implements StorageReader {
-  readonly #durable: RunStore;
+  /** What is durable, without the overlay. */
+  readonly durableSource: StorageSource;
   readonly #overlay: OrderedMap<Staged> = new OrderedMap();
-  /** What the next batch writes into the tree, and into a run. */
-  #current: Map<string, Uint8Array | null> = new Map();
-  #currentLazy: LazyWrites = new Map();
-  /** Their values stand in the overlay. */
-  #deferred: Set<string> = new Set();
-  #deferredDirect: Map<string, Uint8Array | null> = new Map();
+  /** What the next batch writes, in order. */
+  #current: Staged[] = [];
+  #deferred: Staged[] = [];
   #deferredBytes = 0;
-  /** Keys of the batches that were taken and are not durable, oldest first. */
-  readonly #underWay: {
-    readonly id: number;
-    readonly direct: ReadonlyMap<string, unknown>;
-    readonly lazy: ReadonlyMap<string, unknown>;
-  }[] = [];
+  /** Batches that were taken and are not durable, oldest first. */
+  readonly #underWay: { readonly id: number; readonly writes: readonly Staged[] }[] = [];
   #nextBatch = 1;
 
-  constructor(storage: StorageSource, runsBytesMax: number = 8 * 1_024 * 1_024) {
-    this.#durable = new RunStore(storage, runsBytesMax);
-  }
-
-  /** What is durable, without the overlay. */
-  get durableSource(): StorageSource {
-    return this.#durable;
-  }
-
-  get runsBytes(): number {
-    return this.#durable.bytes;
+  constructor(storage: StorageSource) {
+    this.durableSource = storage;
   }
 
   get(key: string): Uint8Array | undefined {
     const staged = this.#overlay.get(key);
     if (staged !== undefined) return valueOf(staged) ?? undefined;
-    return this.#durable.get(key);
+    return this.durableSource.get(key);
   }
 
-  /** What this process holds of `key` in memory, which stays as it is; null: deleted, undefined: storage has to be asked. */
+  /** As {@link StorageSource.getHeld}. */
   getHeld(key: string): Uint8Array | null | undefined {
     const staged = this.#overlay.get(key);
-    return staged === undefined ? this.#durable.getHeld(key) : valueOf(staged);
+    return staged === undefined ? this.durableSource.getHeld?.(key) : valueOf(staged);
   }
 
   scan(range: StorageRange): Iterable<StorageRecord> {
     return scanOver(
-      this.#durable,
+      this.durableSource,
       range,
       this.#overlay.range(range.from, range.to, range.reverse),
       (key) => this.get(key) ?? null,
@@ -101,17 +86,8 @@ export class StagedStore implements StorageReader {
     this.#defer(key, null, 0);
   }
 
-  /** For kinds of records whose new keys lie behind all others of their kind. */
-  deferDirect(key: string, value: Uint8Array): void {
-    this.#deferDirect(key, value);
-  }
-
-  deferDeleteDirect(key: string): void {
-    this.#deferDirect(key, null);
-  }
-
   get deferredCount(): number {
-    return this.#deferred.size + this.#deferredDirect.size;
+    return this.#deferred.length;
   }
 
   get deferredBytes(): number {
@@ -120,20 +96,19 @@ export class StagedStore implements StorageReader {
 
   /** Puts all deferred writes into the next batch. */
   promoteDeferred(): void {
-    for (const [key, value] of this.#deferredDirect) this.#write(key, value);
-    for (const key of this.#deferred) {
-      const staged = this.#overlay.get(key) as Staged;
-      staged.batch = this.#nextBatch;
-      this.#currentLazy.set(key, valueOf(staged));
+    for (const staged of this.#deferred) {
+      if (staged.isOvertaken) continue;
+      valueOf(staged);
+      staged.isDeferred = false;
+      this.#current.push(staged);
     }
-    this.#deferredDirect = new Map();
-    this.#deferred = new Set();
+    this.#deferred = [];
     this.#deferredBytes = 0;
   }
 
   /** True if {@link takeBatch} would give a batch. */
   get hasBatch(): boolean {
-    return this.#current.size > 0 || this.#currentLazy.size > 0;
+    return this.#current.length > 0;
   }
 
   /** The id that the next batch will have. */
@@ -149,57 +124,38 @@ export class StagedStore implements StorageReader {
   takeBatch(): { readonly id: number; readonly writes: readonly StorageWrite[] } | null {
     if (!this.hasBatch) return null;
     const id = this.#nextBatch++;
-    this.#underWay.push({ id, direct: this.#current, lazy: this.#currentLazy });
-    const writes = this.#durable.write(id, this.#current, this.#currentLazy);
-    this.#current = new Map();
-    this.#currentLazy = new Map();
-    return { id, writes };
+    const writes = this.#current;
+    this.#underWay.push({ id, writes });
+    this.#current = [];
+    return { id, writes: writes as readonly StorageWrite[] };
   }
 
   /** Batches up to `id` are durable. */
   durable(id: number): void {
     assert(id < this.#nextBatch, 'a batch is durable that was never taken', { id, next: this.#nextBatch });
-    this.#durable.durable(id);
     for (;;) {
       const oldest = this.#underWay[0];
       if (oldest === undefined || oldest.id > id) return;
       this.#underWay.shift();
-      for (const keys of [oldest.direct.keys(), oldest.lazy.keys()])
-        for (const key of keys) if (this.#overlay.get(key)?.batch === oldest.id) this.#overlay.delete(key);
+      for (const { key, isOvertaken } of oldest.writes) if (!isOvertaken) this.#overlay.delete(key);
     }
   }
 
   #write(key: string, value: Uint8Array | null): void {
-    // Whatever was said of the key before is overtaken.
-    this.#deferred.delete(key);
-    this.#deferredDirect.delete(key);
-    this.#currentLazy.delete(key);
-    // Re-inserting keeps the batch in the order of the last writes.
-    this.#current.delete(key);
-    this.#current.set(key, value);
-    this.#stage(key, value, this.#nextBatch);
+    this.#current.push(this.#stage({ key, value, isDeferred: false, isOvertaken: false }, this.#overlay.get(key)));
   }
 
   #defer(key: string, value: Staged['value'], bytes: number): void {
     this.#deferredBytes += key.length + bytes;
-    this.#deferred.add(key);
-    this.#stage(key, value, deferred);
+    const before = this.#overlay.get(key);
+    if (before?.isDeferred === true) before.value = value;
+    else this.#deferred.push(this.#stage({ key, value, isDeferred: true, isOvertaken: false }, before));
   }
 
-  #deferDirect(key: string, value: Uint8Array | null): void {
-    this.#deferredBytes += key.length + (value?.length ?? 0);
-    this.#deferredDirect.set(key, value);
-    this.#stage(key, value, deferred);
-  }
-
-  #stage(key: string, value: Staged['value'], batch: number): void {
-    const staged = this.#overlay.get(key);
-    if (staged === undefined) {
-      this.#overlay.set(key, { value, batch });
-      return;
-    }
-    staged.value = value;
-    staged.batch = batch;
+  #stage(staged: Staged, before: Staged | undefined): Staged {
+    if (before !== undefined) before.isOvertaken = true;
+    this.#overlay.set(staged.key, staged);
+    return staged;
   }
 }
 

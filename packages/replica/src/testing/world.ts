@@ -160,7 +160,7 @@ export class World {
         random: this.#random.fork(),
         timing: { ...defaultTiming, ...this.#options.timing },
         // Small runs, so that records move to their places while a test looks on.
-        limits: { ...defaultLimits, runsBytesMax: 3_000, ...this.#options.limits },
+        limits: { ...defaultLimits, ...this.#options.limits },
       },
       machine.storage,
       this.#now(machine),

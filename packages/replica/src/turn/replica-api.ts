@@ -161,8 +161,6 @@ export interface ReplicaLimits {
   readonly listLimitMax: number;
   /** Bytes of one origin's log kept for regions that lag; one that lacks more exchanges state. */
   readonly regionLogBytesMax: number;
-  /** Bytes of changes of the applied state that are held in memory, too, before they move to their places on disk. */
-  readonly runsBytesMax: number;
 }
 
 export const defaultTiming: ReplicaTiming = {
@@ -204,5 +202,4 @@ export const defaultLimits: ReplicaLimits = {
   watchersMax: 50_000,
   listLimitMax: 1_000,
   regionLogBytesMax: 256 * 1_024 * 1_024,
-  runsBytesMax: 8 * 1_024 * 1_024,
 };

@@ -72,6 +72,9 @@ export class Metrics {
     this.#set('storage_records', stats.recordCount);
     this.#set('storage_used_bytes', stats.bytesUsed);
     this.#set('storage_file_bytes', stats.fileBytes);
+    this.#set('storage_journal_bytes', stats.journalBytes);
+    // The same under the name that dashboards for 23cddb2 know.
+    this.#set('storage_runs_bytes', stats.journalBytes);
     this.#set('storage_syncs_total', stats.syncCount);
     this.#set('storage_last_sync_seconds', stats.lastSyncMs / 1_000);
     this.#set('storage_written_bytes_total', stats.bytesWritten);

@@ -79,6 +79,7 @@ function testStorage(): NodeStorage {
       bytesUsed: 0,
       fileBytes: 0,
       mapBytes: 0,
+      journalBytes: 0,
       syncCount: 0,
       lastSyncMs: 0,
       bytesWritten: 0,

@@ -1,11 +1,14 @@
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { ByteWriter } from '@skerry/base';
+import type { StorageReader, StorageWrite } from '@skerry/replica';
 import { openEnvironment, type Environment } from '../environment.ts';
 import { lockFileName } from '../folder-lock.ts';
 import { identityFileName, readIdentityFile, type StorageIdentity } from '../identity.ts';
-import { openStorage } from '../open-storage.ts';
+import { downgradeFolder, openStorage } from '../open-storage.ts';
 import { RecordedEvents, temporaryFolder } from '../testing/folders.ts';
+import { openTree } from '../testing/trees.ts';
 import { ensureJournal, removeJournal } from './carry-over.ts';
 
 const journalFileBytes = 32 * 1_024;
@@ -13,18 +16,21 @@ const mapBytes = 64 * 1_024 * 1_024;
 
 /** Writes so many batches more, and gives all that is there then. */
 async function contentOf(folder: string, journal: boolean, batches = 0): Promise<readonly string[]> {
-  const storage = await openStorage({ folder, events: new RecordedEvents(), journal, journalFileBytes });
+  if (!journal && existsSync(folder)) await downgradeFolder(folder);
+  const storage = await (journal ? openStorage : openTree)({ folder, events: new RecordedEvents(), journalFileBytes });
   for (let i = 0; i < batches; i++)
     await storage.submit([
       { key: `k${i}`, value: new Uint8Array([i]) },
       { key: 'last', value: new Uint8Array(i) },
       { key: `k${i - 3}`, value: null },
     ]);
-  const content = Array.from(storage.scan({ from: '', to: '~' }), ({ key, value }) => `${key}=${value.join()}`);
+  const content = linesOf(storage);
   await storage.close();
   return content;
 }
 
+const linesOf = (storage: StorageReader): string[] =>
+  Array.from(storage.scan({ from: '', to: '~' }), ({ key, value }) => `${key}=${value.join()}`);
 const filesOf = (folder: string): readonly string[] => readdirSync(folder).filter((name) => name.startsWith('journal'));
 const formatOf = (folder: string): unknown =>
   (JSON.parse(readFileSync(join(folder, identityFileName), 'utf8')) as StorageIdentity).formatVersion;
@@ -56,7 +62,7 @@ async function crashes(folder: string, carry: (environment: Environment) => Prom
 }
 
 describe('a folder', () => {
-  it('gets a journal and loses it again as it is opened, with all that is in it', async () => {
+  it('gets a journal when it is opened, and loses it by a downgrade, with all that is in it', async () => {
     const folder = join(temporaryFolder(), 'node');
     await contentOf(folder, false, 10);
     expect([formatOf(folder), filesOf(folder)]).toEqual([7, []]);
@@ -87,6 +93,49 @@ describe('a folder', () => {
         expect(await contentOf(again, false), `step ${index}`).toEqual(content);
         expect([formatOf(one), formatOf(again)]).toEqual([8, 7]);
       }
+    },
+  );
+});
+
+describe('the runs of a folder of format 7', () => {
+  const run = (
+    number: number,
+    entries: readonly (readonly [string, number | 'deleted' | 'in the tree'])[],
+  ): StorageWrite => {
+    const writer = new ByteWriter();
+    for (const [key, says] of entries) {
+      writer.text(key);
+      if (typeof says === 'number') writer.u8(2).bytes(Uint8Array.of(says));
+      else writer.u8(says === 'deleted' ? 0 : 1);
+    }
+    return { key: `j/00000000000${number}`, value: writer.finish() };
+  };
+
+  it(
+    'are put in their places, the last word on each key, wherever a crash cuts that off',
+    { timeout: 60_000 },
+    async () => {
+      const folder = join(temporaryFolder(), 'node');
+      const many = Array.from({ length: 2_100 }, (_, i) => [`s/many/${1_000 + i}`, i % 256] as const);
+      const tree = await openTree({ folder, events: new RecordedEvents() });
+      await tree.submit([
+        ...['s/a', 's/b', 's/c', 's/d'].map((key) => ({ key, value: Uint8Array.of(9) })),
+        run(1, [['s/a', 1], ['s/b', 1], ['s/c', 1], ['s/e', 'deleted'], ...many]),
+        run(2, [
+          ['s/a', 2],
+          ['s/b', 'deleted'],
+          ['s/c', 'in the tree'],
+          ['s/e', 2],
+        ]),
+      ]);
+      await tree.close();
+      const wanted = ['s/a=2', 's/c=9', 's/d=9', 's/e=2', ...many.map(([key, value]) => `${key}=${value}`)];
+      const identity = readIdentityFile(folder) as StorageIdentity;
+      const left = await crashes(folder, (environment) =>
+        ensureJournal({ folder, environment, identity }, journalFileBytes),
+      );
+      expect(left.length).toBeGreaterThanOrEqual(11);
+      for (const [index, one] of left.entries()) expect(await contentOf(one, true), `step ${index}`).toEqual(wanted);
     },
   );
 });

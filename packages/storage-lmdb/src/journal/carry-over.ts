@@ -1,47 +1,46 @@
 import { commitGroup, type Environment } from '../environment.ts';
 import {
   formatVersion,
-  journalFormatVersion,
+  formatWithoutJournal,
   readIdentityRecord,
   writeIdentityFile,
   writeIdentityRecord,
   type StorageIdentity,
 } from '../identity.ts';
+import type { OpenFolder } from '../open-folder.ts';
 import { encodeBatch, type EncodedBatch } from '../record.ts';
 import { decodeJournalBatch, writesOf } from './batch.ts';
 import { FolderDisk } from './disk.ts';
-import { makeJournal, readJournal } from './journal.ts';
+import { emptyRuns } from './format-7.ts';
+import { encodeFilePage, pageBytes } from './format.ts';
+import { makeJournal, readJournal, removeEmptyFiles } from './journal.ts';
 import { encodeJournalState, newJournalState, readJournalState, type JournalState } from './state.ts';
 
 /** Of one transaction, about. */
 const groupBytes = 4 * 1_024 * 1_024;
+/** Its first page, and room for its end. */
+const emptyFileBytes = 2 * pageBytes;
 
-/** An open folder of either format. */
-export interface Folder {
-  readonly folder: string;
-  readonly environment: Environment;
-  /** As the identity file has it, which says the format. */
-  readonly identity: StorageIdentity;
-}
+type Folder = Pick<OpenFolder, 'folder' | 'environment' | 'identity'>;
 
 /**
  * Sees to it that the folder has a journal, which is empty if it is made now. A crash may come between any two steps: the next
  * opener goes on from there. Builds that know nothing of journals look at the identity file first, so that says the new format
- * before there is one.
+ * before the journal takes a batch.
  */
 export async function ensureJournal(
   { folder, environment, identity }: Folder,
   fileBytes: number,
 ): Promise<JournalState> {
-  // The file first, and last on the way back.
-  if (identity.formatVersion !== journalFormatVersion)
-    writeIdentityFile(folder, { ...identity, formatVersion: journalFormatVersion });
-  setRecord(environment, identity, journalFormatVersion);
+  if (identity.formatVersion !== formatVersion) await emptyRuns(environment);
   const there = readJournalState(environment);
-  if (there !== null) return there;
-  const state = newJournalState();
-  await makeJournal({ disk: new FolderDisk(folder), state, fileBytes });
-  await commitGroup(environment, [encodeJournalState(state)]);
+  const state = there ?? newJournalState();
+  // Before the format changes: where there is no room for it, the older build still opens the folder.
+  if (there === null) await makeJournal({ disk: new FolderDisk(folder), state, fileBytes });
+  // The file first, and last on the way back.
+  if (identity.formatVersion !== formatVersion) writeIdentityFile(folder, { ...identity, formatVersion });
+  setRecord(environment, identity, formatVersion);
+  if (there === null) await commitGroup(environment, [encodeJournalState(state)]);
   return state;
 }
 
@@ -49,22 +48,36 @@ export async function ensureJournal(
  * Carries what a journal holds to the tree, and the folder back to the format without one. Only when all is there does the identity
  * file say so. Rejects if the disk has no room for it; the folder is then as good as before.
  */
-export async function removeJournal({ folder, environment, identity }: Folder): Promise<null> {
-  if (identity.formatVersion === formatVersion) return null;
+export async function removeJournal({ folder, environment, identity }: Folder): Promise<void> {
+  if (identity.formatVersion === formatWithoutJournal) return;
   const disk = new FolderDisk(folder);
   const state = readJournalState(environment);
+  if (state !== null) await emptyJournal({ disk, environment }, state);
+  await commitGroup(environment, [encodeJournalState(null)]);
+  await removeEmptyFiles(disk);
+  setRecord(environment, identity, formatWithoutJournal);
+  writeIdentityFile(folder, { ...identity, formatVersion: formatWithoutJournal });
+}
+
+/** Afterwards the tree has all, and the journal is one small file without a batch. */
+async function emptyJournal(
+  { disk, environment }: { readonly disk: FolderDisk; readonly environment: Environment },
+  state: JournalState,
+): Promise<void> {
   let group: EncodedBatch[] = [];
-  for (const content of state === null ? [] : (await readJournal(disk, state)).flatMap(({ batches }) => batches)) {
+  for (const content of (await readJournal(disk, state)).flatMap(({ batches }) => batches)) {
     group.push(encodeBatch([...writesOf(decodeJournalBatch(content))]));
     if (group.reduce((sum, { bytes }) => sum + bytes, 0) < groupBytes) continue;
     await commitGroup(environment, group);
     group = [];
   }
-  await commitGroup(environment, [...group, encodeJournalState(null)]);
-  for (const file of await disk.list()) await disk.remove(file);
-  setRecord(environment, identity, formatVersion);
-  writeIdentityFile(folder, { ...identity, formatVersion });
-  return null;
+  const files = await disk.list();
+  const first = Math.max(...files) + 1;
+  await disk.create(first, encodeFilePage({ journal: state.journal, file: first }, emptyFileBytes), emptyFileBytes);
+  await commitGroup(environment, [...group, encodeJournalState({ ...state, first })]);
+  for (const file of files) await disk.remove(file);
+  // Syncs the names: none of these files may come back once the tree has forgotten the journal.
+  await disk.list();
 }
 
 function setRecord(environment: Environment, identity: StorageIdentity, version: number): void {

@@ -45,10 +45,14 @@ function contentAfter(last: number): ReadonlyMap<string, string> {
   return contents[last] as ReadonlyMap<string, string>;
 }
 
-async function open(disk: MemoryDisk, tree: MemoryTree): Promise<JournalStorage> {
+async function open(
+  disk: MemoryDisk,
+  tree: MemoryTree,
+  onFailed: (failure: Error) => void = () => {},
+): Promise<JournalStorage> {
   const opened = await Journal.open({ disk, state: tree.journalState, fileBytes });
   const limits = { ...defaultGroupCommitLimits, retryMsMin: 1 };
-  return new JournalStorage({ ...opened, tree, limits, onFull: () => {} });
+  return new JournalStorage({ ...opened, tree, limits, onFull: () => {}, onFailed });
 }
 
 /** The number of the last batch that is there, of which and of all before it nothing may be missing. */
@@ -103,4 +107,20 @@ it.each([1, 2, 3])('whatever step a crash comes at, all that was acknowledged is
       await storage.close();
     }
   }
+});
+
+it('a checkpoint that fails is told at once, and later submits are rejected', async () => {
+  const random = new SeededRandom(4);
+  const [disk, tree] = [new MemoryDisk(random), new MemoryTree(random)];
+  const state = { journal: 4, first: 1 };
+  await makeJournal({ disk, state, fileBytes });
+  await tree.writeJournalState(state);
+  tree.submit = () => Promise.reject(new Error('EIO'));
+  const failures: string[] = [];
+  const storage = await open(disk, tree, ({ message }) => failures.push(message));
+  // Three to a file: the seventh makes the second one full.
+  for (let number = 1; number <= 7; number++) await storage.submit([{ key: `k${number}`, value: null }]);
+  await expect.poll(() => failures).toEqual(['a checkpoint failed: EIO']);
+  await expect(storage.submit(batchOf(1))).rejects.toMatchObject({ name: 'StorageFailedError' });
+  await storage.close();
 });

@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { StorageCorruptError, type StorageWrite } from '@skerry/replica';
 import type { FolderStorage } from '../lmdb-storage.ts';
-import { openStorage } from '../open-storage.ts';
+import { downgradeFolder, openStorage } from '../open-storage.ts';
 import { RecordedEvents, temporaryFolder } from '../testing/folders.ts';
+import { openTree } from '../testing/trees.ts';
 import { pageBytes } from './format.ts';
 
 const journalFileBytes = 8 * pageBytes;
@@ -15,7 +16,7 @@ const put = (number: number, bytes = 1): StorageWrite => ({
 });
 
 const open = (folder: string): Promise<FolderStorage> =>
-  openStorage({ folder, events: new RecordedEvents(), journal: true, journalFileBytes, verify: { budgetMs: 0 } });
+  openStorage({ folder, events: new RecordedEvents(), journalFileBytes, verify: { budgetMs: 0 } });
 
 async function fill(storage: FolderStorage, from: number, to: number): Promise<void> {
   for (let number = from; number <= to; number++) await storage.submit([put(number)]);
@@ -88,6 +89,34 @@ describe('a journal is refused by the name of the file', () => {
     renameSync(two, one);
     renameSync(aside, two);
     expect(await found(folder)).toBe('journal-1, byte 0');
+  });
+
+  it('if the tree is from before there was a journal, and nothing of it is removed', async () => {
+    const folder = join(temporaryFolder(), 'node');
+    await (await openTree({ folder, events: new RecordedEvents() })).close();
+    const older = readFileSync(join(folder, 'data.mdb'));
+    const storage = await open(folder);
+    await fill(storage, 1, 3);
+    await storage.close();
+    const newer = readFileSync(join(folder, 'data.mdb'));
+    writeFileSync(join(folder, 'data.mdb'), older);
+    rmSync(join(folder, 'data.mdb-lock'));
+    expect(await found(folder)).toBe('data.mdb, beside journal-1');
+    await expect(downgradeFolder(folder)).rejects.toBeInstanceOf(StorageCorruptError);
+    writeFileSync(join(folder, 'data.mdb'), newer);
+    rmSync(join(folder, 'data.mdb-lock'));
+    expect(await found(folder)).toBe(3);
+  });
+
+  it('or has all, whichever meta page a flipped bit makes the newer one', async () => {
+    const transactionAt = 152;
+    for (const page of [0, 1]) {
+      const folder = await folderOf(3);
+      const tree = readFileSync(join(folder, 'data.mdb'));
+      tree.writeUInt8(tree.readUInt8(page * pageBytes + transactionAt) ^ 2, page * pageBytes + transactionAt);
+      writeFileSync(join(folder, 'data.mdb'), tree);
+      expect(String(await found(folder))).toMatch(/^(3$|data\.mdb)/);
+    }
   });
 
   it('if the tree is an older one, from before files that are gone', async () => {

@@ -1,8 +1,9 @@
-import { closeSync, constants, fdatasync, openSync, writev } from 'node:fs';
+import { closeSync, constants, fdatasync, open as openDescriptor, writev } from 'node:fs';
 import { open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { Buffer } from 'node:buffer';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { freeBytes } from '../space-watch.ts';
 import { fileNameOf } from './format.ts';
 
 /** Nothing was written for want of space: what failed can be tried again. */
@@ -34,8 +35,10 @@ const syncsOnWrite = process.platform === 'linux';
 const writeFlags = constants.O_WRONLY | (syncsOnWrite ? constants.O_DSYNC : 0);
 const fillBytes = 256 * 1_024;
 const writePieces = promisify(writev);
+const openToWrite = promisify(openDescriptor);
 const sync = promisify(fdatasync);
 
+const noRoom = 'the disk has no room for the journal';
 const namePattern = /^journal-(\d+)$/;
 
 export class FolderDisk implements JournalDisk {
@@ -59,13 +62,15 @@ export class FolderDisk implements JournalDisk {
 
   async create(file: number, page: Uint8Array, bytes: number): Promise<void> {
     const path = this.#path(file);
+    // Trying would fill the disk each time, also for the tree.
+    if ((freeBytes(this.#folder) ?? bytes) < bytes) throw new OutOfSpaceError(noRoom);
     try {
       await makeFile(`${path}.new`, page, bytes);
     } catch (error) {
       await rm(`${path}.new`, { force: true });
       const { code } = error as NodeJS.ErrnoException;
       if (code !== 'ENOSPC' && code !== 'EDQUOT') throw error;
-      throw new OutOfSpaceError('the disk has no room for the journal', { cause: error });
+      throw new OutOfSpaceError(noRoom, { cause: error });
     }
     this.#forget(file);
     await rename(`${path}.new`, path);
@@ -75,7 +80,7 @@ export class FolderDisk implements JournalDisk {
   /** Off the event loop, so that a disk that hangs holds up nothing else. */
   async write(file: number, at: number, pieces: readonly Uint8Array[]): Promise<void> {
     let descriptor = this.#open.get(file);
-    if (descriptor === undefined) this.#open.set(file, (descriptor = openSync(this.#path(file), writeFlags)));
+    if (descriptor === undefined) this.#open.set(file, (descriptor = await openToWrite(this.#path(file), writeFlags)));
     const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
     let { bytesWritten: written } = await writePieces(descriptor, pieces, at);
     // The disk took a part: what it says to the rest tells why.

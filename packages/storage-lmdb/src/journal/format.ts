@@ -78,7 +78,7 @@ export function encodeRecord(
     length += piece.length;
     checksum = crc32(piece, checksum);
   }
-  const head = encodeHead(name, { ...place, length, checksum });
+  const head = encodeHead(name, { length, checksum, ...place });
   return [head, ...payload, ones.subarray(0, recordBytes(length) - headBytes - length)];
 }
 

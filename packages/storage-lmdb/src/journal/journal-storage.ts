@@ -1,4 +1,12 @@
-import type { StorageRange, StorageReader, StorageRecord, StorageView, StorageWrite } from '@skerry/replica';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import {
+  StorageFailedError,
+  type StorageRange,
+  type StorageReader,
+  type StorageRecord,
+  type StorageView,
+  type StorageWrite,
+} from '@skerry/replica';
 import { GroupCommit, type GroupCommitLimits } from '../group-commit.ts';
 import type { StorageIdentity } from '../identity.ts';
 import type { FolderStorage, StorageStats } from '../lmdb-storage.ts';
@@ -21,6 +29,8 @@ export interface JournalStorageOptions extends OpenJournal {
   readonly limits: GroupCommitLimits;
   /** The disk has no room for the journal, or has it again. */
   readonly onFull: (full: boolean) => void;
+  /** A checkpoint has failed for good. */
+  readonly onFailed: (failure: StorageFailedError) => void;
 }
 
 /** The state of the journal lies among the tree's records. */
@@ -34,9 +44,11 @@ const groupBytesMax = 1_024 * 1_024;
 const fullKept = 1;
 /** So many may wait for the tree, all of them in memory; what is submitted then waits, too. */
 const fullMax = 4;
-/** Of one transaction of the tree. The journal shares the disk, and clients wait for that. */
+/** What the event loop prepares for the tree in one turn: a millisecond or two. */
 const sliceRecordsMax = 512;
 const sliceBytesMax = 512 * 1_024;
+/** So many are handed to the tree's thread before it is waited for. The journal shares the disk, and clients wait for that. */
+const slicesAtOnce = 4;
 
 /**
  * The storage port with a journal before a tree. A batch is durable when the journal has it: one write, one sync. The overlay
@@ -54,9 +66,10 @@ export class JournalStorage implements FolderStorage {
   readonly #overlay: Overlay = new Overlay();
   readonly #reader: StorageReader;
   readonly #commits: GroupCommit<JournalBatch>;
+  readonly #onFailed: JournalStorageOptions['onFailed'];
   /** Null: no checkpoint is under way. */
   #carrying: Promise<void> | null = null;
-  #treeFailure: Error | null = null;
+  #treeFailure: StorageFailedError | null = null;
   #closing = false;
   #closed: Promise<void> | null = null;
 
@@ -65,6 +78,7 @@ export class JournalStorage implements FolderStorage {
     this.folder = options.tree.folder;
     this.#tree = options.tree;
     this.#journal = options.journal;
+    this.#onFailed = options.onFailed;
     for (const { file, batches } of options.found)
       for (const content of batches) this.#overlay.add(decodeJournalBatch(content), file);
     this.#reader = this.#overlay.over(options.tree);
@@ -74,13 +88,17 @@ export class JournalStorage implements FolderStorage {
       mayFit: () => !this.#isBehind,
       // Where the tree is behind, it says itself whether that is for want of space.
       onStalled: (stalled) => options.onFull(stalled && !this.#isBehind),
-      limits: { ...options.limits, groupBytesMax: Math.min(groupBytesMax, options.limits.groupBytesMax), gatherMs: 0 },
+      limits: { ...options.limits, groupBytesMax: Math.min(groupBytesMax, options.limits.groupBytesMax) },
     });
     this.#carry();
   }
 
   get(key: string): Uint8Array | undefined {
     return this.#reader.get(key);
+  }
+
+  getHeld(key: string): Uint8Array | null | undefined {
+    return this.#overlay.get(key);
   }
 
   scan(range: StorageRange): Iterable<StorageRecord> {
@@ -101,10 +119,18 @@ export class JournalStorage implements FolderStorage {
     return this.#commits.pendingForMs();
   }
 
-  /** Records and sizes are those of the tree. */
+  /** Records are those of the tree. */
   async stats(): Promise<StorageStats> {
     const tree = await this.#tree.stats();
-    return { ...tree, recordCount: tree.recordCount - ownRecordCount, ...this.#commits.stats() };
+    const journalBytes = this.#overlay.bytes;
+    return {
+      ...tree,
+      recordCount: tree.recordCount - ownRecordCount,
+      bytesUsed: tree.bytesUsed + journalBytes,
+      fileBytes: tree.fileBytes + this.#journal.bytes,
+      journalBytes,
+      ...this.#commits.stats(),
+    };
   }
 
   scrub(options: { readonly budgetMs: number }): ScrubProgress {
@@ -141,8 +167,11 @@ export class JournalStorage implements FolderStorage {
     if (this.#closing || this.#overlay.fullCount <= fullKept) return;
     this.#carrying ??= this.#carryFull()
       .catch((error: unknown) => {
-        // Whoever submits is told that the storage has failed.
-        if (!this.#closing) this.#treeFailure = error as Error;
+        if (this.#closing) return;
+        this.#treeFailure = new StorageFailedError(`a checkpoint failed: ${(error as Error).message}`, {
+          cause: error,
+        });
+        this.#onFailed(this.#treeFailure);
       })
       .then(() => {
         this.#carrying = null;
@@ -157,9 +186,12 @@ export class JournalStorage implements FolderStorage {
   async #carryFull(): Promise<void> {
     while (this.#overlay.fullCount > fullKept) {
       const full = this.#overlay.oldestFull() as FullFile;
+      let count = 0;
       for await (const writes of slicesOf(full)) {
         if (this.#closing) return;
-        await this.#tree.submit(writes);
+        // The tree takes them in order, and after a failure none: waiting for a later one tells of all before it.
+        const written = this.#tree.submit(writes);
+        await (++count % slicesAtOnce === 0 ? written : Promise.race([written, nextTurn()]));
       }
       await this.#tree.writeJournalState({ ...this.#journal.state, first: full.file + 1 });
       this.#overlay.dropOldest();

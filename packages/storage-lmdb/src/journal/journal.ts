@@ -36,8 +36,23 @@ export interface OpenJournal {
 }
 
 export async function makeJournal({ disk, state, fileBytes }: JournalOptions): Promise<void> {
-  for (const file of await disk.list()) await disk.remove(file);
+  await removeEmptyFiles(disk);
   await disk.create(state.first, encodeFilePage({ journal: state.journal, file: state.first }, fileBytes), fileBytes);
+}
+
+/**
+ * Of a folder whose tree knows of no journal. A crash may have left files that were made and never used. One with a record means that
+ * the tree has gone back, to an older copy or by a damaged meta page: that throws {@link StorageCorruptError}, and nothing is removed.
+ */
+export async function removeEmptyFiles(disk: JournalDisk): Promise<void> {
+  const files = await disk.list();
+  for (const file of files)
+    if (contentEnd(await disk.read(file), pageBytes) > pageBytes)
+      throw new StorageCorruptError(
+        'the journal has records, and the database is from before there was one',
+        `data.mdb, beside ${fileNameOf(file)}`,
+      );
+  for (const file of files) await disk.remove(file);
 }
 
 /** Reads what the tree may lack. Throws {@link StorageCorruptError} if anything is broken or missing that was acknowledged. */
@@ -96,6 +111,11 @@ export class Journal {
     for (const file of await disk.list()) if (file < state.first) await disk.remove(file);
     for (const file of files) await settle(disk, file);
     return { journal: new Journal(options, files), found: files };
+  }
+
+  /** What its files take, about: one that was made for a large batch takes more. */
+  get bytes(): number {
+    return (this.#file - this.#first) * this.#options.fileBytes + this.#fileBytes + this.#nextBytes;
   }
 
   /**

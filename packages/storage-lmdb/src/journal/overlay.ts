@@ -14,6 +14,7 @@ interface Held {
 interface Layer {
   readonly file: number;
   readonly values: OrderedMap<Held>;
+  bytes: number;
 }
 
 /** What a full file has for the tree. */
@@ -34,10 +35,20 @@ export class Overlay {
     return Math.max(0, this.#layers.length - 1);
   }
 
+  get bytes(): number {
+    return this.#layers.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** Null: the key is deleted; undefined: only the tree knows. */
+  get(key: string): Uint8Array | null | undefined {
+    return find(this.#layers, key);
+  }
+
   /** The batch is durable, in that file. */
   add({ content, keys, places }: JournalBatch, file: number): void {
     let [top] = this.#layers;
-    if (top?.file !== file) this.#layers = [(top = { file, values: new OrderedMap() }), ...this.#layers];
+    if (top?.file !== file) this.#layers = [(top = { file, values: new OrderedMap(), bytes: 0 }), ...this.#layers];
+    top.bytes += content.length;
     for (let i = 0; i < keys.length; i++)
       top.values.set(keys[i] as string, { content, at: places[2 * i] as number, length: places[2 * i + 1] as number });
   }
@@ -73,7 +84,7 @@ export class Overlay {
     if (top === undefined) return tree;
     const values: OrderedMap<Held> = new OrderedMap();
     for (const key of top.values.keys()) values.set(key, top.values.get(key) as Held);
-    const layers = [{ file: top.file, values }, ...closed];
+    const layers = [{ ...top, values }, ...closed];
     return readerOver(() => layers, tree);
   }
 }

@@ -1,0 +1,67 @@
+import { randomInt, randomPick, SeededRandom, utf8Decode, utf8Encode } from '@skerry/base';
+import { expect, it } from 'vitest';
+import type { StorageReader } from '../ports/storage.ts';
+import { MemoryStorage } from './memory-storage.ts';
+import { StagedStore } from './staged-store.ts';
+
+type Content = Map<string, string | null>;
+
+const keys = ['s/a', 's/b', 's/c', 's/d'];
+const read = (reader: StorageReader): string[] =>
+  Array.from(reader.scan({ from: 's/', to: 's0' }), ({ key, value }) => `${key}=${utf8Decode(value)}`);
+const lines = (content: Content): string[] =>
+  [...content].flatMap(([key, value]) => (value === null ? [] : [`${key}=${value}`])).sort();
+
+it.each([1, 2, 3])(
+  'shows the last write of each key, and gives the disk no deferred one before its time (seed %i)',
+  (seed) => {
+    const random = new SeededRandom(seed);
+    const memory = new MemoryStorage();
+    const store = new StagedStore(memory);
+    const batched: Content = new Map();
+    const deferred: Content = new Map();
+    const underWay: { readonly id: number; readonly content: string[] }[] = [];
+    for (let step = 0; step < 3_000; step++) {
+      const key = randomPick(random, keys);
+      const dice = randomInt(random, 0, 9);
+      if (dice < 2) {
+        if (dice === 0) store.put(key, utf8Encode(`${step}`));
+        else store.delete(key);
+        batched.set(key, dice === 0 ? `${step}` : null);
+        deferred.delete(key);
+      } else if (dice < 5) {
+        if (dice === 2) store.defer(key, utf8Encode(`${step}`));
+        else if (dice === 3) store.deferMade(key, () => utf8Encode(`${step}`));
+        else store.deferDelete(key);
+        deferred.set(key, dice === 4 ? null : `${step}`);
+      } else if (dice === 5) {
+        store.promoteDeferred();
+        for (const [one, value] of deferred) batched.set(one, value);
+        deferred.clear();
+      } else if (dice < 8) {
+        const batch = store.takeBatch();
+        if (batch === null) continue;
+        memory.enqueue(batch.writes);
+        underWay.push({ id: batch.id, content: lines(batched) });
+      } else {
+        const oldest = underWay.shift();
+        if (oldest === undefined) continue;
+        memory.flushOne();
+        store.durable(oldest.id);
+        expect(read(memory)).toEqual(oldest.content);
+      }
+      if (step % 3 === 0) expect(read(store)).toEqual(lines(new Map([...batched, ...deferred])));
+    }
+  },
+);
+
+it('holds nothing in memory once all is durable', () => {
+  const memory = new MemoryStorage();
+  const store = new StagedStore(memory);
+  store.put('s/a', utf8Encode('1'));
+  store.defer('s/a', utf8Encode('2'));
+  store.promoteDeferred();
+  expect(store.getHeld('s/a')).toEqual(utf8Encode('2'));
+  store.durable(store.takeBatch()?.id ?? 0);
+  expect(store.getHeld('s/a')).toBeUndefined();
+});

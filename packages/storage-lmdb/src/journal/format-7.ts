@@ -1,0 +1,42 @@
+import { ByteReader } from '@skerry/base';
+import { StorageCorruptError, type StorageWrite } from '@skerry/replica';
+import { commitGroup, type Environment } from '../environment.ts';
+import { LmdbReader } from '../lmdb-reader.ts';
+import { encodeBatch } from '../record.ts';
+
+/**
+ * Builds of format 7 keep their latest changes in *runs*, records `j/NUMBER` that are read before the tree, the last one first.
+ * Each is a list of a key and one of these:
+ */
+const says = { deleted: 0, treeIsNewer: 1, value: 2 } as const;
+const runs = { from: 'j/', to: 'j0' };
+/** Of one transaction: each may cost a page. */
+const recordsMax = 2_048;
+
+/**
+ * Puts what the runs hold in its place, and removes them. They go last and all at once, so the folder reads the same after each
+ * transaction, to this build and to one of format 7.
+ */
+export async function emptyRuns(environment: Environment): Promise<void> {
+  const held: Map<string, Uint8Array | null> = new Map();
+  const removals: StorageWrite[] = [];
+  for (const { key, value } of new LmdbReader(environment, () => {}, null).scan(runs)) {
+    readRun(key, value, held);
+    removals.push({ key, value: null });
+  }
+  const writes = [...held.keys()].sort().map((key) => ({ key, value: held.get(key) ?? null }));
+  for (let at = 0; at < writes.length; at += recordsMax)
+    await commitGroup(environment, [encodeBatch(writes.slice(at, at + recordsMax))]);
+  await commitGroup(environment, [encodeBatch(removals)]);
+}
+
+function readRun(name: string, run: Uint8Array, held: Map<string, Uint8Array | null>): void {
+  for (const reader = new ByteReader(run); reader.remaining > 0;) {
+    const key = reader.text();
+    const kind = reader.u8();
+    if (kind === says.treeIsNewer) held.delete(key);
+    else if (kind === says.deleted) held.set(key, null);
+    else if (kind === says.value) held.set(key, reader.bytes());
+    else throw new StorageCorruptError(`a run says ${kind} of a key`, `data.mdb, key ${JSON.stringify(name)}`);
+  }
+}

@@ -1,0 +1,130 @@
+import { statSync, chmodSync, existsSync, mkdirSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { dataFileName, environmentStats, openEnvironment, type Environment } from './environment.ts';
+import { StorageOpenError } from './errors.ts';
+import { lockFileName, lockFolder } from './folder-lock.ts';
+import { verifyFolder, type VerifyOptions } from './guard.ts';
+import {
+  createIdentity,
+  identityFileName,
+  readIdentityFile,
+  readIdentityRecord,
+  syncFolder,
+  writeIdentityFile,
+  writeIdentityRecord,
+  type StorageIdentity,
+} from './identity.ts';
+import { fileNamePrefix } from './journal/format.ts';
+import { keepPrivate } from './keep-private.ts';
+import { retiredPrefix } from './retire-folder.ts';
+
+export interface OpenFolderOptions {
+  readonly folder: string;
+  /** Default true: makes a storage with a new identity where there is none. False: FOLDER_MISSING. */
+  readonly create?: boolean;
+  /** The storage counts as full when its pages come within the reserve of this. Default 64 GiB. */
+  readonly mapBytesMax?: number;
+  /** The check before the folder is opened; what it leaves is for the scrubber. */
+  readonly verify?: VerifyOptions;
+  /** Told, in a sentence for the log, if other users of the machine can get at the folder and that could not be mended. */
+  readonly onOpenToOthers?: (warning: string) => void;
+}
+
+/** A folder of either format that is locked and checked. */
+export interface OpenFolder {
+  readonly folder: string;
+  readonly environment: Environment;
+  /** As the identity file has it, which says the format. */
+  readonly identity: StorageIdentity;
+  readonly mapBytesMax: number;
+  /** Where the check at opening stopped; the scrubber goes on from there. */
+  readonly scrubFrom: string;
+  readonly unlock: () => void;
+}
+
+const gibibyte = 1_024 * 1_024 * 1_024;
+const defaultMapBytesMax = 64 * gibibyte;
+/** LMDB maps more by itself when the data outgrows this. */
+const firstMapBytesMax = 16 * gibibyte;
+
+/** Opens a folder, or makes one, for `take`, whose it is from then on. If either fails, nothing stays open. */
+export async function openFolder<T>(options: OpenFolderOptions, take: (folder: OpenFolder) => Promise<T>): Promise<T> {
+  const folder = resolve(options.folder);
+  const create = options.create ?? true;
+  if (!existsSync(folder)) {
+    if (!create) throw new StorageOpenError('FOLDER_MISSING', `${folder} does not exist`);
+    makeFolder(folder);
+  }
+  const unlock = lockFolder(folder);
+  let environment: Environment | null = null;
+  try {
+    const fileIdentity = readIdentityFile(folder);
+    requireParts(folder, { create, hasIdentity: fileIdentity !== null });
+    const { unreadFrom } = await verifyFolder(folder, options.verify);
+    const mapBytesMax = options.mapBytesMax ?? defaultMapBytesMax;
+    environment = openEnvironment(folder, Math.min(mapBytesMax, firstMapBytesMax));
+    const identity = agreeOnIdentity(folder, environment, fileIdentity);
+    const warning = keepPrivate(folder, isOwnFile);
+    if (warning !== null) options.onOpenToOthers?.(warning);
+    return await take({ folder, environment, identity, mapBytesMax, scrubFrom: unreadFrom, unlock });
+  } catch (error) {
+    await environment?.close();
+    unlock();
+    throw error;
+  }
+}
+
+/** Beside each are others that begin with its name: LMDB's lock, a file that is about to take its place. */
+function isOwnFile(name: string): boolean {
+  return [dataFileName, identityFileName, lockFileName, retiredPrefix, fileNamePrefix].some((own) =>
+    name.startsWith(own),
+  );
+}
+
+/** Makes the folder and those above it, so that a power cut does not take them back. */
+function makeFolder(folder: string): void {
+  makeLevels(folder);
+  chmodSync(folder, 0o700);
+}
+
+/** Not by Node's `recursive`: that never ends where the system makes nothing below a folder that is there, as in /proc. */
+function makeLevels(folder: string): void {
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return;
+  if (dirname(folder) !== folder) makeLevels(dirname(folder));
+  mkdirSync(folder);
+  syncFolder(dirname(folder));
+}
+
+function requireParts(
+  folder: string,
+  { create, hasIdentity }: { readonly create: boolean; readonly hasIdentity: boolean },
+): void {
+  const hasData = existsSync(join(folder, dataFileName));
+  if (hasIdentity && !hasData) {
+    throw new StorageOpenError('IDENTITY_MISMATCH', `${folder} has an identity but its ${dataFileName} is missing`);
+  }
+  if (!hasData && !create) throw new StorageOpenError('FOLDER_MISSING', `${folder} holds no storage`);
+}
+
+/** Makes the identity of a new folder; otherwise both copies must be there and equal. */
+function agreeOnIdentity(folder: string, environment: Environment, inFile: StorageIdentity | null): StorageIdentity {
+  const inRecord = readIdentityRecord(environment);
+  if (inFile !== null && inRecord !== null) {
+    if (inFile.replica === inRecord.replica && inFile.incarnation === inRecord.incarnation) return inFile;
+    throw new StorageOpenError(
+      'IDENTITY_MISMATCH',
+      `${folder}: the identity file names ${inFile.incarnation}, the data ${inRecord.incarnation}`,
+    );
+  }
+  if (inFile !== null) throw new StorageOpenError('IDENTITY_MISMATCH', `${folder}: the data has no identity`);
+  // No file. A crash while the folder was made leaves the data without it, but then no record was ever written.
+  const { recordCount } = environmentStats(environment);
+  if (recordCount > (inRecord === null ? 0 : 1)) {
+    throw new StorageOpenError('IDENTITY_MISMATCH', `${folder} holds data but no identity file`);
+  }
+  const identity = inRecord ?? createIdentity();
+  if (inRecord === null) writeIdentityRecord(environment, identity);
+  syncFolder(folder);
+  writeIdentityFile(folder, identity);
+  return identity;
+}

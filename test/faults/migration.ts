@@ -1,0 +1,143 @@
+import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { clientId } from '@skerry/base';
+import type { Operation } from '@skerry/protocol';
+import { commits, whyNoBuilds, withBuilds } from './lib/builds.ts';
+import { missingPrograms } from './lib/disks.ts';
+import { dyingAtSyncs } from './lib/dying-at-syncs.ts';
+import { inParallel } from './lib/in-parallel.ts';
+import { fill, missing, type Kept } from './lib/kept.ts';
+import { keyOf, valueOf } from './lib/many-keys.ts';
+import { newClientId, RawCaller } from './lib/raw-caller.ts';
+import { skerryBin, type RegionNode } from './lib/region-node.ts';
+import { withRegion, type Region } from './lib/region.ts';
+import { report, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
+import { until } from './lib/until.ts';
+
+/** So many that it takes several transactions to put them in their places. */
+const keyCount = 5_000;
+const lease = { lease: 'of-format-7', key: 'more/leased' };
+const lostKey = 'more/lost';
+
+/** FAULTS F1 and F13: what the released build left is carried over to the journal, and a crash may come at any step of that. */
+export const migration: Scenario = {
+  name: 'migration',
+  summary:
+    'folders of format 7 are carried over, and the nodes are killed before and after each sync of that; and back',
+  trials: 100,
+  run: async (context) => {
+    const skipped = missingPrograms(['cc']).length > 0 ? 'there is no C compiler' : whyNoBuilds();
+    if (skipped !== null) return { figures: [], violations: [], skipped };
+    return withBuilds([commits.released], ([released = '']) =>
+      withRegion({ bin: released, settings: { partitions: 3 } }, (region) => run(region, context)),
+    );
+  },
+};
+
+async function run(region: Region, { trials, say }: ScenarioContext): Promise<Report> {
+  await fillMore(region);
+  const kept = await fill(region);
+  await region.stop();
+  for (const { dataFolder } of region.nodes) cpSync(dataFolder, `${dataFolder}.kept`, { recursive: true });
+  const dyingAt = dyingAtSyncs(region.folder);
+  const violations: string[] = [];
+  const left = { 7: 0, 8: 0 };
+  for (let step = 1; step <= trials; step++) {
+    for (const { dataFolder } of region.nodes) {
+      rmSync(dataFolder, { recursive: true });
+      cpSync(`${dataFolder}.kept`, dataFolder, { recursive: true });
+    }
+    const killed = await Promise.all(region.nodes.map((node) => isKilled(node, dyingAt(step))));
+    if (!killed.includes(true)) break;
+    const format = formatOf(region.nodes[0] as RegionNode);
+    left[format]++;
+    for (const node of region.nodes) node.start({ bin: skerryBin });
+    violations.push(...(await whatIsMissing(region, kept)).map((problem) => `step ${step}: ${problem}`));
+    say(`killed at step ${step}, with format ${format}: ${violations.length} violations so far`);
+  }
+  if (left[7] === 0 || left[8] === 0) violations.push('no kill came before the new format, or none after it');
+  violations.push(...(await goBack(region, kept)));
+  return report(
+    [
+      { name: 'kills that left format 7', value: left[7], unit: 'count' },
+      { name: 'kills that left format 8', value: left[8], unit: 'count' },
+    ],
+    violations.slice(0, 20),
+  );
+}
+
+/** False: the node came up before that step. It does not run afterwards. */
+async function isKilled(node: RegionNode, env: Readonly<Record<string, string>>): Promise<boolean> {
+  node.start({ bin: skerryBin, env });
+  await until(`${node.name} to die or come up`, async () => !node.isRunning || (await node.isUp()));
+  if (node.isRunning) {
+    await node.kill();
+    return false;
+  }
+  const code = await node.ended;
+  if (code !== null) throw new Error(`${node.name} ended with ${code}: ${node.log.slice(-300)}`);
+  return true;
+}
+
+/** The released build refuses the new format by name, and opens the folders again after a downgrade. */
+async function goBack(region: Region, kept: Kept): Promise<string[]> {
+  const problems: string[] = [];
+  for (const node of region.nodes) {
+    node.start();
+    if ((await node.ended) !== 1 || !node.log.includes('the data folder has format 8'))
+      problems.push(`the released build did not refuse format 8 by name: ${node.log.slice(-300)}`);
+    if ((await node.downgrade()) !== 0) problems.push(`no downgrade: ${node.log.slice(-300)}`);
+  }
+  for (const node of region.nodes) node.start();
+  return [...problems, ...(await whatIsMissing(region, kept)).map((problem) => `after a downgrade: ${problem}`)];
+}
+
+function formatOf({ dataFolder }: RegionNode): 7 | 8 {
+  return (JSON.parse(readFileSync(join(dataFolder, 'SKERRY'), 'utf8')) as { formatVersion: 7 | 8 }).formatVersion;
+}
+
+/** Beyond what `fill` writes: many keys, a key on a lease, and a write that lost. */
+async function fillMore(region: Region): Promise<void> {
+  const db = await region.client();
+  await inParallel({ count: keyCount, open: 64 }, (index) => db.set(keyOf(index), valueOf(index)));
+  await askOnce(region, { kind: 'leaseGrant', ...lease, ttlMs: 24 * 3_600_000 });
+  await db.set(lease.key, 'on a lease', { lease: lease.lease });
+  const [lonely, ...others] = region.nodes as [RegionNode, ...RegionNode[]];
+  const alone = await region.pinned(lonely);
+  await lonely.cut(others.map(({ name }) => name));
+  const { receipt = '' } = await alone.set(lostKey, 'earlier', { consistent: false });
+  await (await region.client(others, { discover: false })).set(lostKey, 'later');
+  await lonely.heal();
+  await alone.receipt(receipt).wait();
+}
+
+/** Of nodes that were started; they are stopped afterwards. */
+async function whatIsMissing(region: Region, kept: Kept): Promise<string[]> {
+  await region.ready();
+  await region.settled();
+  const problems = await missing(region, kept);
+  await region.settled();
+  // Node by node: two that have all would hide what the third one lacks.
+  for (const node of region.nodes) {
+    const db = await region.pinned(node);
+    let index = 0;
+    for await (const { key, value } of db.entries('key/', { consistent: false, limit: 1_000 }))
+      if (key === keyOf(index) && value === valueOf(index)) index++;
+    if (index !== keyCount) problems.push(`${node.name} lacks ${keyOf(index)}`);
+    if ((await db.conflicts(lostKey)).entries.length !== 1) problems.push(`${node.name} lacks the ledger's record`);
+  }
+  const db = await region.client();
+  if ((await db.get(lease.key)).value !== 'on a lease') problems.push('the key on a lease is gone');
+  await askOnce(region, { kind: 'leaseRevoke', ...lease });
+  if ((await db.get(lease.key)).value !== null) problems.push('the key outlives its lease');
+  await region.stop();
+  return problems;
+}
+
+/** Not by a client, which would see to a lease itself. */
+async function askOnce(region: Region, operation: Operation): Promise<void> {
+  const { caller, welcome } = await RawCaller.connect(region.nodes[0]?.clientUrl ?? '');
+  const id = { client: clientId(newClientId(welcome)), sequence: 1, answeredBelow: 1, retry: false };
+  await caller.ask({ operation, id });
+  caller.close();
+}
