@@ -5,7 +5,7 @@ test('each mode has times of its own, and what is given wins', () => {
   expect(readFlags([])).toMatchObject({ seconds: 5, warmUpSeconds: 2, rounds: 3, only: null });
   expect(readFlags(['--quick'])).toMatchObject({
     seconds: 3,
-    warmUpSeconds: 1.5,
+    warmUpSeconds: 0.5,
     parts: ['peers', 'size', 'ramp', 'regions', 'restart'],
   });
   expect(readFlags(['--full'])).toMatchObject({ seconds: 0.8, warmUpSeconds: 0.4, rounds: 3, minutesMax: 35 });

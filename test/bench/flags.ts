@@ -33,7 +33,7 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --nodes N             of systems that are clusters; default 3
   --rounds N            each measures all systems, one after the other; default 3
   --seconds N           of one measurement; default 5, with --quick 3
-  --warm-up SECONDS     before each of them; default 2, with --quick 1.5
+  --warm-up SECONDS     before each of them; default 2, with --quick 0.5
   --rate N              open loop: so many calls a second, latency from when each was due
   --connections N       of the load generator; default 1
   --data FOLDER         where the servers keep their data; default a temporary folder
@@ -150,7 +150,7 @@ export function readFlags(args: readonly string[]): Flags {
     nodes: countOf('--nodes', values.nodes),
     rounds: countOf('--rounds', values.rounds),
     seconds: lengthOf('--seconds', values.seconds ?? (isShort ? '0.8' : defaultSeconds(values))),
-    warmUpSeconds: secondsOf('--warm-up', values['warm-up'] ?? (isShort ? '0.4' : values.quick ? '1.5' : '2')),
+    warmUpSeconds: secondsOf('--warm-up', values['warm-up'] ?? (isShort ? '0.4' : values.quick ? '0.5' : '2')),
     parts:
       values.part === undefined ? quickParts : listOf(values.part).map((name) => oneOf('--part', name, quickParts)),
     rate: values.rate === undefined ? null : countOf('--rate', values.rate),

@@ -1,7 +1,7 @@
 import type { Run } from '../generator.ts';
 import type { MeasuredSystem, Measurement } from './measured-system.ts';
 
-const windowMs = 2_000;
+const windowMs = 1_500;
 /** A figure stands still when so many windows in a row were not better than the best before them by this share. */
 const stillWindows = 3;
 const gainShare = 0.05;
@@ -19,7 +19,7 @@ export function standsStill(rates: readonly number[]): boolean {
   return Math.max(...rates.slice(-stillWindows)) <= Math.max(...rates.slice(0, -stillWindows)) * (1 + gainShare);
 }
 
-/** Puts the load on the system until it gets no faster, for 40 s at most. Null: the system has no such call. */
+/** Puts the load on the system until it gets no faster, for 30 s at most. Null: the system has no such call. */
 export async function warmUp(system: MeasuredSystem, run: Extract<Run, { kind: 'closed' }>): Promise<WarmUp | null> {
   const windows: Measurement[] = [];
   await system.quiet();
