@@ -6,7 +6,7 @@ import { measureIdle } from './experiments/idle.ts';
 import { ownMemoryMiB } from './experiments/memory.ts';
 import { measureRamp, type Ramp } from './experiments/ramp.ts';
 import { measureRestarts, secondsToSpeed } from './experiments/restart.ts';
-import type { Finding, Findings } from './figures.ts';
+import type { FigureId, Finding, Findings } from './figures.ts';
 import type { Run } from './generator.ts';
 import { MeasuredSystem, type Measurement } from './lib/measured-system.ts';
 import { describe, interleaved, seriesOf, type Series } from './lib/rounds.ts';
@@ -45,7 +45,17 @@ const nodes = 3;
 /** Everything that the table of figures needs, and nothing else. */
 export async function measureFigures(options: QuickOptions): Promise<QuickResult> {
   const results: Results = { findings: {}, series: {}, etcdOwnLoad: null, ramps: [] };
-  for (const part of options.parts) await measurers[part](options, results);
+  for (const part of options.parts) {
+    try {
+      await measurers[part](options, results);
+    } catch (error) {
+      // The figures of other parts stand.
+      const { message } = error as Error;
+      options.say(`FAILED: ${part}: ${message}`);
+      for (const id of figuresOfParts[part])
+        results.findings[id] ??= { value: null, note: message.split('\n')[0] ?? '' };
+    }
+  }
   return results;
 }
 
@@ -55,6 +65,14 @@ const measurers: Readonly<Record<QuickPart, (options: QuickOptions, results: Res
   ramp: onFiveNodes,
   regions: betweenRegions,
   restart: afterRestart,
+};
+
+const figuresOfParts: Readonly<Record<QuickPart, readonly FigureId[]>> = {
+  peers: [...comparisons.map(({ id }) => id), 'single-set-bytes', 'single-set-syncs', 'idle'],
+  size: ['set-with-size', 'heap'],
+  ramp: ['ramp-success', 'ramp-p99'],
+  regions: ['region-p99'],
+  restart: ['restart'],
 };
 
 interface Results {
