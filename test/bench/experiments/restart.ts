@@ -48,7 +48,7 @@ export async function measureRestarts({ rounds, folder, say }: RestartOptions): 
       node.start();
       await until(`${node.name} to answer`, () => node.isReady());
       await until(`${node.name} to lead`, async () => {
-        await db.transferLeadership({ to: node.name, blocking: false }).catch(() => {});
+        await db.transferLeadership({ partition: 0, to: node.name, blocking: false }).catch(() => {});
         return (await region.leader()) === node;
       });
       answered = (): void => {
