@@ -1,6 +1,6 @@
 /** A queue: what leaves it at the front costs nothing. */
 export class Fifo<T> {
-  #items: T[] = [];
+  #items: (T | undefined)[] = [];
   #at = 0;
 
   get size(): number {
@@ -18,7 +18,8 @@ export class Fifo<T> {
 
   shift(): void {
     if (this.size === 0) return;
-    this.#at++;
+    // It may be a log entry of a megabyte, and the list is cut only now and then.
+    this.#items[this.#at++] = undefined;
     if (this.#at < 1_024 || this.#at * 2 < this.#items.length) return;
     this.#items = this.#items.slice(this.#at);
     this.#at = 0;

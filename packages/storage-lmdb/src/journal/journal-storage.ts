@@ -73,13 +73,14 @@ export class JournalStorage implements FolderStorage {
   #closing = false;
   #closed: Promise<void> | null = null;
 
-  constructor(options: JournalStorageOptions) {
+  /** No closure here may name `found`: it would keep those files in memory for good. */
+  constructor({ found, ...options }: JournalStorageOptions) {
     this.identity = options.tree.identity;
     this.folder = options.tree.folder;
     this.#tree = options.tree;
     this.#journal = options.journal;
     this.#onFailed = options.onFailed;
-    for (const { file, batches } of options.found)
+    for (const { file, batches } of found)
       for (const content of batches) this.#overlay.add(decodeJournalBatch(content), file);
     this.#reader = this.#overlay.over(options.tree);
     this.#commits = new GroupCommit({
