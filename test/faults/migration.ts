@@ -6,7 +6,7 @@ import { commits, whyNoBuilds, withBuilds } from './lib/builds.ts';
 import { missingPrograms } from './lib/disks.ts';
 import { dyingAtSyncs } from './lib/dying-at-syncs.ts';
 import { inParallel } from './lib/in-parallel.ts';
-import { fill, missing, type Kept } from './lib/kept.ts';
+import { fill, largeValue, missing, type Kept } from './lib/kept.ts';
 import { keyOf, valueOf } from './lib/many-keys.ts';
 import { newClientId, RawCaller } from './lib/raw-caller.ts';
 import { skerryBin, type RegionNode } from './lib/region-node.ts';
@@ -16,8 +16,12 @@ import { until } from './lib/until.ts';
 
 /** So many that it takes several transactions to put them in their places. */
 const keyCount = 5_000;
+/** Likewise, to inflate them. */
+const largeCount = 2_000;
 const lease = { lease: 'of-format-7', key: 'more/leased' };
 const lostKey = 'more/lost';
+
+type DyingAt = ReturnType<typeof dyingAtSyncs>;
 
 /** FAULTS F1 and F13: what the released build left is carried over to the journal, and a crash may come at any step of that. */
 export const migration: Scenario = {
@@ -41,7 +45,7 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
   for (const { dataFolder } of region.nodes) cpSync(dataFolder, `${dataFolder}.kept`, { recursive: true });
   const dyingAt = dyingAtSyncs(region.folder);
   const violations: string[] = [];
-  const left = { 7: 0, 8: 0 };
+  const left = { 7: 0, 9: 0 };
   for (let step = 1; step <= trials; step++) {
     for (const { dataFolder } of region.nodes) {
       rmSync(dataFolder, { recursive: true });
@@ -55,12 +59,12 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
     violations.push(...(await whatIsMissing(region, kept)).map((problem) => `step ${step}: ${problem}`));
     say(`killed at step ${step}, with format ${format}: ${violations.length} violations so far`);
   }
-  if (left[7] === 0 || left[8] === 0) violations.push('no kill came before the new format, or none after it');
-  violations.push(...(await goBack(region, kept)));
+  if (left[7] === 0 || left[9] === 0) violations.push('no kill came before the new format, or none after it');
+  violations.push(...(await goBack(region, kept, dyingAt)));
   return report(
     [
       { name: 'kills that left format 7', value: left[7], unit: 'count' },
-      { name: 'kills that left format 8', value: left[8], unit: 'count' },
+      { name: 'kills that left format 9', value: left[9], unit: 'count' },
     ],
     violations.slice(0, 20),
   );
@@ -79,21 +83,38 @@ async function isKilled(node: RegionNode, env: Readonly<Record<string, string>>)
   return true;
 }
 
-/** The released build refuses the new format by name, and opens the folders again after a downgrade. */
-async function goBack(region: Region, kept: Kept): Promise<string[]> {
+/** The released build refuses the new format by name, and opens the folders again after a downgrade that kills have cut off. */
+async function goBack(region: Region, kept: Kept, dyingAt: DyingAt): Promise<string[]> {
   const problems: string[] = [];
+  // Files so small that the large values get to the tree, where they are compressed.
+  for (const node of region.nodes) node.start({ bin: skerryBin, args: ['--journal-file-bytes', '262144'] });
+  await region.ready();
+  const db = await region.client();
+  await inParallel({ count: largeCount, open: 16 }, (index) => db.set(`large/${index}`, largeValue));
+  await region.settled();
+  await region.stop();
   for (const node of region.nodes) {
     node.start();
-    if ((await node.ended) !== 1 || !node.log.includes('the data folder has format 8'))
-      problems.push(`the released build did not refuse format 8 by name: ${node.log.slice(-300)}`);
-    if ((await node.downgrade()) !== 0) problems.push(`no downgrade: ${node.log.slice(-300)}`);
+    if ((await node.ended) !== 1 || !node.log.includes('the data folder has format 9'))
+      problems.push(`the released build did not refuse format 9 by name: ${node.log.slice(-300)}`);
+    let code: number | null = null;
+    for (let step = 1; code === null; step++) code = await node.downgrade(dyingAt(step));
+    if (code !== 0) problems.push(`no downgrade: ${node.log.slice(-300)}`);
   }
   for (const node of region.nodes) node.start();
+  await region.ready();
+  await region.settled();
+  for (const node of region.nodes) {
+    let count = 0;
+    for await (const { value } of (await region.pinned(node)).entries('large/', { consistent: false }))
+      if (value === largeValue) count++;
+    if (count !== largeCount) problems.push(`after a downgrade: ${node.name} has ${count} large values`);
+  }
   return [...problems, ...(await whatIsMissing(region, kept)).map((problem) => `after a downgrade: ${problem}`)];
 }
 
-function formatOf({ dataFolder }: RegionNode): 7 | 8 {
-  return (JSON.parse(readFileSync(join(dataFolder, 'SKERRY'), 'utf8')) as { formatVersion: 7 | 8 }).formatVersion;
+function formatOf({ dataFolder }: RegionNode): 7 | 9 {
+  return (JSON.parse(readFileSync(join(dataFolder, 'SKERRY'), 'utf8')) as { formatVersion: 7 | 9 }).formatVersion;
 }
 
 /** Beyond what `fill` writes: many keys, a key on a lease, and a write that lost. */

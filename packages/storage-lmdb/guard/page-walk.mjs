@@ -135,7 +135,7 @@ class TreeWalk {
       if (dataBytes < crcBytes) throw new Damage(`record ${printKey(key)} is too short`, where);
       const end = at + dataBytes - crcBytes;
       // Key and value lie side by side, and the checksum covers both.
-      if (crc32(page.subarray(node + nodeHeaderBytes, end)) !== page.readUInt32BE(end))
+      if (!matches(crc32(page.subarray(node + nodeHeaderBytes, end)), page.readUInt32BE(end)))
         throw checksumDamage(key, where);
       return;
     }
@@ -163,7 +163,7 @@ class TreeWalk {
     const end = pageHeaderBytes + dataBytes - crcBytes;
     if (
       dataBytes < crcBytes ||
-      crc32(this.#overflow.subarray(pageHeaderBytes, end), crc32(key)) !== this.#overflow.readUInt32BE(end)
+      !matches(crc32(this.#overflow.subarray(pageHeaderBytes, end), crc32(key)), this.#overflow.readUInt32BE(end))
     ) {
       throw checksumDamage(key, `${where}, page ${first}`);
     }
@@ -223,6 +223,11 @@ class TreeWalk {
 /** @param {Buffer} page @param {number} node */
 function keyAt(page, node) {
   return page.subarray(node + nodeHeaderBytes, node + nodeHeaderBytes + page.readUInt16LE(node + 6));
+}
+
+/** The checksum of a compressed record is stored inverted. @param {number} found @param {number} stored */
+function matches(found, stored) {
+  return found === stored || ~found >>> 0 === stored;
 }
 
 /** @param {Buffer} key @param {string} where */

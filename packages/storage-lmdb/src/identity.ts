@@ -11,7 +11,10 @@ import { decodeValue, encodeOwnKey, encodeValue } from './record.ts';
  * Counts up with each change of the records (commands in the log among them) or files after which an older version would misread what a newer one wrote, or
  * the other way round. `test/integration/versions` keeps a folder of each format, and says what to do when it fails.
  */
-export const formatVersion = 8;
+export const formatVersion = 9;
+
+/** With a journal, and no record compressed. Such a folder needs no more than the new number. */
+const formatUncompressed = 8;
 
 /** `data.mdb` without a journal beside it. Such a folder is carried over when it is opened, and a new one begins as one. */
 export const formatWithoutJournal = 7;
@@ -92,10 +95,10 @@ function parseIdentity(text: string, where: string): StorageIdentity {
     throw new StorageCorruptError(`the identity in ${where} is not JSON`, where);
   }
   const found = identity.formatVersion;
-  if (found !== formatVersion && found !== formatWithoutJournal) {
+  if (found !== formatVersion && found !== formatUncompressed && found !== formatWithoutJournal) {
     throw new StorageOpenError(
       'FORMAT_VERSION',
-      `the data folder has format ${String(found)}, this version of Skerry opens formats ${formatWithoutJournal} and ${formatVersion} alone. ` +
+      `the data folder has format ${String(found)}, this version of Skerry opens formats ${formatWithoutJournal} to ${formatVersion} alone. ` +
         'Nothing in it was changed: the version that made it opens it as before. docs/upgrading.md says how its data comes over',
     );
   }

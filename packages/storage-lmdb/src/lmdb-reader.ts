@@ -2,7 +2,7 @@ import type { RangeOptions, Transaction } from 'lmdb';
 import { compareText } from '@skerry/base';
 import { StorageCorruptError, type StorageRange, type StorageReader, type StorageRecord } from '@skerry/replica';
 import { errorNumberOf, type Environment } from './environment.ts';
-import { afterRecords, decodeKey, decodeValue, encodeKey } from './record.ts';
+import { afterRecords, checkValue, decodeKey, decodeValue, encodeKey, type CheckedValue } from './record.ts';
 
 /** Reads records at the newest durable state or, given a transaction, at that transaction's; checks each one. */
 export class LmdbReader implements StorageReader {
@@ -33,7 +33,7 @@ export class LmdbReader implements StorageReader {
   *scan({ from, to, limit, reverse = false }: StorageRange): Iterable<StorageRecord> {
     if (compareText(from, to) >= 0 || limit === 0) return;
     const [low, high] = [encodeKey(from), encodeKey(to)];
-    yield* this.#range({
+    yield* this.#range(decodeValue, {
       ...(reverse
         ? { start: high, exclusiveStart: true, end: low, inclusiveEnd: true, reverse }
         : { start: low, end: high }),
@@ -41,18 +41,21 @@ export class LmdbReader implements StorageReader {
     });
   }
 
-  /** All records with from <= key. */
-  scanToEnd(from: string): Iterable<StorageRecord> {
-    return this.#range({ start: encodeKey(from), end: afterRecords });
+  /** All records with from <= key, as they are stored. */
+  checkToEnd(from: string): Iterable<{ readonly key: string; readonly value: CheckedValue }> {
+    return this.#range(checkValue, { start: encodeKey(from), end: afterRecords });
   }
 
-  *#range(range: RangeOptions): Iterable<StorageRecord> {
+  *#range<V>(
+    decode: (storedKey: Uint8Array, stored: Uint8Array) => V,
+    range: RangeOptions,
+  ): Iterable<{ readonly key: string; readonly value: V }> {
     const records = this.#environment.getRange({ ...range, ...this.#options })[Symbol.iterator]();
     try {
       for (;;) {
         const record = this.#checked(() => {
           const { done, value } = records.next();
-          return done === true ? null : { key: decodeKey(value.key), value: decodeValue(value.key, value.value) };
+          return done === true ? null : { key: decodeKey(value.key), value: decode(value.key, value.value) };
         });
         if (record === null) return;
         yield record;

@@ -18,11 +18,11 @@ import {
   survivesFullDisk,
 } from './environment.ts';
 import { GroupCommit, type GroupCommitLimits, type GroupSize } from './group-commit.ts';
-import type { StorageIdentity } from './identity.ts';
+import { formatVersion, type StorageIdentity } from './identity.ts';
 import { encodeJournalState, type JournalState } from './journal/state.ts';
 import { LmdbReader } from './lmdb-reader.ts';
 import type { OpenFolder } from './open-folder.ts';
-import { encodeBatch, type EncodedBatch } from './record.ts';
+import { encodeBatch, encodeCompressing, type EncodedBatch } from './record.ts';
 import { Scrubber, type ScrubProgress } from './scrub.ts';
 import { freeBytes, SpaceWatch } from './space-watch.ts';
 
@@ -136,8 +136,10 @@ export class LmdbStorage implements FolderStorage {
     return { get: (key) => reader.get(key), scan: (range) => reader.scan(range), close };
   }
 
+  /** Compresses in a folder whose format says so: no older build opens that. */
   submit(batch: readonly StorageWrite[]): Promise<void> {
-    return this.#commits.submit(encodeBatch(batch));
+    const encode = this.identity.formatVersion === formatVersion ? encodeCompressing : encodeBatch;
+    return this.#commits.submit(encode(batch));
   }
 
   /** Written after all that was submitted before. */

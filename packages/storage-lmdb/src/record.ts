@@ -2,11 +2,15 @@ import { Buffer } from 'node:buffer';
 import * as zlib from 'node:zlib';
 import { assert, crc32 as crc32InScript, isWellFormed } from '@skerry/base';
 import { StorageCorruptError, storageKeyBytesMax, type StorageWrite } from '@skerry/replica';
+import { compress, inflate } from './compression.ts';
 
 /**
  * How a record lies in LMDB: key = one space byte, then the key's UTF-8; value = the payload, then the CRC-32
  * (big-endian) of stored key and payload. So a record that is intact but under another record's key is noticed too,
  * and since LMDB keeps key and value side by side the guard checks most records in one stretch of bytes.
+ *
+ * A payload that is compressed has all bits of its checksum inverted. So the mark takes no byte, and the records of formats 7 and 8,
+ * whatever they begin with, are plain records of this one.
  *
  * The space byte keeps what belongs to the storage itself (the identity) apart from the replica's records, lets the
  * empty key exist, which LMDB forbids, and costs less than a second LMDB database, whose root every commit would write.
@@ -47,8 +51,21 @@ export function decodeKey(stored: Uint8Array): string {
   return Buffer.from(stored.buffer, stored.byteOffset, stored.byteLength).toString('utf8', 1);
 }
 
+/** A write whose value may be compressed already. */
+type RecordWrite = StorageWrite & { readonly isCompressed?: true };
+
+/** As {@link encodeBatch}, with the values compressed for which that pays. */
+export function encodeCompressing(batch: readonly StorageWrite[]): EncodedBatch {
+  return encodeBatch(
+    batch.map((write): RecordWrite => {
+      const value = write.value === null ? null : compress(write.key, write.value);
+      return value === null ? write : { key: write.key, value, isCompressed: true };
+    }),
+  );
+}
+
 /** One allocation for the whole batch: LMDB copies the bytes when its thread gets to them, and keeps them alive till then. */
-export function encodeBatch(batch: readonly StorageWrite[]): EncodedBatch {
+export function encodeBatch(batch: readonly RecordWrite[]): EncodedBatch {
   let bytes = 0;
   for (const { key, value } of batch)
     bytes += 1 + Buffer.byteLength(key) + (value === null ? 0 : value.length + crcBytes);
@@ -56,7 +73,7 @@ export function encodeBatch(batch: readonly StorageWrite[]): EncodedBatch {
   const keys: Buffer[] = [];
   const values: (Buffer | null)[] = [];
   let at = 0;
-  for (const { key, value } of batch) {
+  for (const { key, value, isCompressed } of batch) {
     const keyStart = at;
     slab[at++] = spaceRecords;
     at += slab.write(key, at);
@@ -69,7 +86,8 @@ export function encodeBatch(batch: readonly StorageWrite[]): EncodedBatch {
     const valueStart = at;
     slab.set(value, at);
     at += value.length;
-    at = slab.writeUInt32BE(crc32(slab.subarray(keyStart, at)), at);
+    const crc = crc32(slab.subarray(keyStart, at));
+    at = slab.writeUInt32BE(isCompressed === true ? ~crc >>> 0 : crc, at);
     values.push(slab.subarray(valueStart, at));
   }
   return { keys, values, bytes };
@@ -83,17 +101,36 @@ export function encodeValue(storedKey: Uint8Array, payload: Uint8Array): Buffer 
   return stored;
 }
 
-/** The payload of a stored value, as a view of it. Throws {@link StorageCorruptError} if the checksum does not match. */
+/** The payload of a stored value: a view of it, or inflated. Throws {@link StorageCorruptError} if the checksum does not match. */
 export function decodeValue(storedKey: Uint8Array, stored: Uint8Array): Uint8Array {
+  const { payload, isCompressed } = checkValue(storedKey, stored);
+  const plain = isCompressed ? inflate(payload) : payload;
+  if (plain === null) throw damage(storedKey, 'cannot be inflated');
+  return plain;
+}
+
+/** A payload as it lies in the tree. */
+export interface CheckedValue {
+  readonly payload: Uint8Array;
+  readonly isCompressed: boolean;
+}
+
+/** Inflates nothing. Throws {@link StorageCorruptError} if the checksum does not match. */
+export function checkValue(storedKey: Uint8Array, stored: Uint8Array): CheckedValue {
   const payloadBytes = stored.length - crcBytes;
   if (payloadBytes >= 0) {
     // Not a subarray: that would be a Buffer, whose slice() is a view where a Uint8Array's is a copy.
     const payload = new Uint8Array(stored.buffer, stored.byteOffset, payloadBytes);
     const crc = new DataView(stored.buffer, stored.byteOffset + payloadBytes).getUint32(0);
-    if (crc32(payload, crc32(storedKey)) === crc) return payload;
+    const difference = crc32(payload, crc32(storedKey)) ^ crc;
+    if (difference === 0 || difference === ~0) return { payload, isCompressed: difference !== 0 };
   }
+  throw damage(storedKey, 'does not match its checksum');
+}
+
+function damage(storedKey: Uint8Array, what: string): StorageCorruptError {
   const key = JSON.stringify(decodeKey(storedKey));
-  throw new StorageCorruptError(`record ${key} does not match its checksum`, `data.mdb, key ${key}`);
+  return new StorageCorruptError(`record ${key} ${what}`, `data.mdb, key ${key}`);
 }
 
 export function checkKey(key: string, keyBytes: number): void {

@@ -25,9 +25,9 @@ export class Scrubber {
     const deadlineMs = performance.now() + budgetMs;
     let recordsChecked = 0;
     let bytesChecked = 0;
-    for (const { key, value } of this.#reader.scanToEnd(this.#next)) {
+    for (const { key, value } of this.#reader.checkToEnd(this.#next)) {
       recordsChecked += 1;
-      bytesChecked += value.length;
+      bytesChecked += value.payload.length;
       this.#next = `${key}\0`;
       if (recordsChecked % recordsPerLook === 0 && performance.now() >= deadlineMs) {
         return { recordsChecked, bytesChecked, wrapped: false };

@@ -16,10 +16,16 @@ const fruits = ['apple', 'fig'];
 const rounds = 3;
 const keysPerRound = 20;
 
+/** Large enough to be compressed in the tree. */
+export const largeValue: string = JSON.stringify(Array.from({ length: 200 }, (_, port) => ({ host: 'kept', port })));
+
 /** Fills a region that runs, and leaves n1 and its pending write as the last that runs. */
 export async function fill(region: Region): Promise<Kept> {
   const db = await region.client();
   const registers: Record<string, string | null> = {};
+  // First, so that it leaves the journal first.
+  registers['kept/large'] = largeValue;
+  await db.set('kept/large', largeValue);
   // Over several rounds, so that there are values that were overwritten, also with a snapshot in between.
   for (let round = 1; round <= rounds; round++) {
     for (let index = 0; index < keysPerRound; index++) {

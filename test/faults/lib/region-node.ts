@@ -157,8 +157,8 @@ export class RegionNode {
   }
 
   /** Carries the folder of a node that does not run back to the format of 23cddb2. Resolves to the exit code. */
-  downgrade(): Promise<number | null> {
-    this.start({ args: ['--downgrade'], bin: skerryBin });
+  downgrade(env: Readonly<Record<string, string>> = {}): Promise<number | null> {
+    this.start({ args: ['--downgrade'], bin: skerryBin, env });
     this.#asked = true;
     return this.#ended;
   }

@@ -1,8 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
-import { missing } from '../../faults/lib/kept.ts';
+import { largeValue, missing } from '../../faults/lib/kept.ts';
 import { Region } from '../../faults/lib/region.ts';
 import { keepFolders, readKept, settings, unpack } from './folders.ts';
 
@@ -30,6 +30,8 @@ test.runIf(keep !== undefined)('keeps the folders of a format', async () => {
 describe('data folders that an older build left behind', { timeout: 120_000 }, () => {
   test.each([
     [formatWithoutJournal, false],
+    [8, false],
+    [8, true],
     [formatVersion, false],
     [formatVersion, true],
   ])(
@@ -57,6 +59,18 @@ describe('data folders that an older build left behind', { timeout: 120_000 }, (
     },
   );
 
+  test('take less room than the values that the nodes were given since, if these can be compressed', async () => {
+    region = await Region.start({ folder: unpack(8), settings: { ...settings, journalFileBytes: 262_144 } });
+    const db = await region.client();
+    const value = largeValue.repeat(10);
+    const count = 400;
+    for (let index = 0; index < count; index++) await db.set(`large/${index}`, value);
+    await region.settled();
+    for (const { dataFolder } of region.nodes)
+      expect(statSync(join(dataFolder, 'data.mdb')).size).toBeLessThan((count * value.length) / 2);
+    expect((await db.get('large/0')).value).toBe(value);
+  });
+
   test('are not opened with other settings than they were made with, though they have none written down', async () => {
     region = await Region.plan({ folder: unpack(formatWithoutJournal), settings: { ...settings, partitions: 3 } });
     const [node] = region.nodes;
@@ -78,7 +92,7 @@ describe('data folders that an older build left behind', { timeout: 120_000 }, (
     const before = stored();
     node.start();
     expect(await node.ended).toBe(1);
-    expect(node.log).toContain(`format ${format}, this version of Skerry opens formats 7 and 8 alone`);
+    expect(node.log).toContain(`format ${format}, this version of Skerry opens formats 7 to 9 alone`);
     expect(node.log).toContain('docs/upgrading.md says how');
     expect(stored().equals(before)).toBe(true);
   });

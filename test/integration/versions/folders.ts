@@ -36,7 +36,8 @@ export function unpack(format: number): string {
 /** Runs a region of the build whose `skerry` command is `bin`, fills it, and keeps what it leaves behind. */
 export async function keepFolders(format: number, options: Pick<RegionOptions, 'bin'>): Promise<void> {
   const region = await Region.start({
-    settings,
+    // Files so small that the tree gets records, too.
+    settings: { ...settings, journalFileBytes: 65_536 },
     ...options,
   });
   try {

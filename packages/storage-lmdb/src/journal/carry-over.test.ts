@@ -6,6 +6,7 @@ import type { StorageReader, StorageWrite } from '@skerry/replica';
 import { openEnvironment, type Environment } from '../environment.ts';
 import { lockFileName } from '../folder-lock.ts';
 import { identityFileName, readIdentityFile, type StorageIdentity } from '../identity.ts';
+import { LmdbReader } from '../lmdb-reader.ts';
 import { downgradeFolder, openStorage } from '../open-storage.ts';
 import { RecordedEvents, temporaryFolder } from '../testing/folders.ts';
 import { openTree } from '../testing/trees.ts';
@@ -67,7 +68,7 @@ describe('a folder', () => {
     await contentOf(folder, false, 10);
     expect([formatOf(folder), filesOf(folder)]).toEqual([7, []]);
     const content = await contentOf(folder, true, 40);
-    expect(formatOf(folder)).toBe(8);
+    expect(formatOf(folder)).toBe(9);
     expect(filesOf(folder)).not.toEqual([]);
     expect(await contentOf(folder, true)).toEqual(content);
     expect(await contentOf(folder, false)).toEqual(content);
@@ -91,8 +92,47 @@ describe('a folder', () => {
         cpSync(one, again, { recursive: true });
         expect(await contentOf(one, true), `step ${index}`).toEqual(content);
         expect(await contentOf(again, false), `step ${index}`).toEqual(content);
-        expect([formatOf(one), formatOf(again)]).toEqual([8, 7]);
+        expect([formatOf(one), formatOf(again)]).toEqual([9, 7]);
       }
+    },
+  );
+});
+
+describe('a folder with compressed values', () => {
+  /** Whatever is no plain record, a build of format 7 takes for damage. */
+  async function compressedIn(folder: string): Promise<number> {
+    const environment = openEnvironment(folder, mapBytes);
+    const records = [...new LmdbReader(environment, () => {}, null).checkToEnd('')];
+    await environment.close();
+    return records.filter(({ value }) => value.isCompressed).length;
+  }
+
+  it(
+    'says format 7 only when none is left, and is whole wherever a crash cuts that off',
+    { timeout: 60_000 },
+    async () => {
+      const folder = join(temporaryFolder(), 'node');
+      const writes = Array.from({ length: 24 }, (_, i) => ({
+        key: `s/0000/0/k/${10 + i}`,
+        value: new Uint8Array(400_000).fill(i),
+      }));
+      const storage = await openStorage({ folder, events: new RecordedEvents(), journalFileBytes });
+      for (const write of writes) await storage.submit([write]);
+      await storage.close();
+      const identity = readIdentityFile(folder) as StorageIdentity;
+      const left = await crashes(folder, (environment) => removeJournal({ folder, environment, identity }));
+      const counts = new Set<number>();
+      for (const one of left) {
+        const count = await compressedIn(one);
+        counts.add(count);
+        if (count > 0) expect(formatOf(one)).toBe(9);
+        await downgradeFolder(one);
+        expect([formatOf(one), await compressedIn(one)]).toEqual([7, 0]);
+        const tree = await openTree({ folder: one, events: new RecordedEvents() });
+        expect(writes.filter(({ key, value }) => !Buffer.from(value).equals(tree.get(key) as Uint8Array))).toEqual([]);
+        await tree.close();
+      }
+      expect(counts.size, 'crashes with all, some and none compressed').toBeGreaterThanOrEqual(3);
     },
   );
 });

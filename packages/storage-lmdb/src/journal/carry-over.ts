@@ -1,3 +1,4 @@
+import type { StorageWrite } from '@skerry/replica';
 import { commitGroup, type Environment } from '../environment.ts';
 import {
   formatVersion,
@@ -7,6 +8,7 @@ import {
   writeIdentityRecord,
   type StorageIdentity,
 } from '../identity.ts';
+import { LmdbReader } from '../lmdb-reader.ts';
 import type { OpenFolder } from '../open-folder.ts';
 import { encodeBatch, type EncodedBatch } from '../record.ts';
 import { decodeJournalBatch, writesOf } from './batch.ts';
@@ -26,13 +28,13 @@ type Folder = Pick<OpenFolder, 'folder' | 'environment' | 'identity'>;
 /**
  * Sees to it that the folder has a journal, which is empty if it is made now. A crash may come between any two steps: the next
  * opener goes on from there. Builds that know nothing of journals look at the identity file first, so that says the new format
- * before the journal takes a batch.
+ * before the journal takes a batch, and so before any record is compressed.
  */
 export async function ensureJournal(
   { folder, environment, identity }: Folder,
   fileBytes: number,
 ): Promise<JournalState> {
-  if (identity.formatVersion !== formatVersion) await emptyRuns(environment);
+  if (identity.formatVersion === formatWithoutJournal) await emptyRuns(environment);
   const there = readJournalState(environment);
   const state = there ?? newJournalState();
   // Before the format changes: where there is no room for it, the older build still opens the folder.
@@ -45,11 +47,12 @@ export async function ensureJournal(
 }
 
 /**
- * Carries what a journal holds to the tree, and the folder back to the format without one. Only when all is there does the identity
+ * Carries what a journal holds to the tree, inflates what is compressed, and carries the folder back to the format without either. Only when all is there does the identity
  * file say so. Rejects if the disk has no room for it; the folder is then as good as before.
  */
 export async function removeJournal({ folder, environment, identity }: Folder): Promise<void> {
   if (identity.formatVersion === formatWithoutJournal) return;
+  await inflateAll(environment);
   const disk = new FolderDisk(folder);
   const state = readJournalState(environment);
   if (state !== null) await emptyJournal({ disk, environment }, state);
@@ -57,6 +60,29 @@ export async function removeJournal({ folder, environment, identity }: Folder): 
   await removeEmptyFiles(disk);
   setRecord(environment, identity, formatWithoutJournal);
   writeIdentityFile(folder, { ...identity, formatVersion: formatWithoutJournal });
+}
+
+/** A record reads the same in either form, so this may be cut off after any transaction. */
+async function inflateAll(environment: Environment): Promise<void> {
+  const reader = new LmdbReader(environment, () => {}, null);
+  for (let from: string | null = ''; from !== null;) {
+    const records = reader.checkToEnd(from);
+    const writes: StorageWrite[] = [];
+    let bytes = 0;
+    from = null;
+    // The reading ends before each transaction: LMDB reuses no page while a reader may see it.
+    for (const { key, value } of records) {
+      if (!value.isCompressed) continue;
+      if (bytes >= groupBytes) {
+        from = key;
+        break;
+      }
+      const plain = reader.get(key) as Uint8Array;
+      writes.push({ key, value: plain });
+      bytes += plain.length;
+    }
+    await commitGroup(environment, [encodeBatch(writes)]);
+  }
 }
 
 /** Afterwards the tree has all, and the journal is one small file without a batch. */

@@ -44,7 +44,7 @@ const groupBytesMax = 1_024 * 1_024;
 const fullKept = 1;
 /** So many may wait for the tree, all of them in memory; what is submitted then waits, too. */
 const fullMax = 4;
-/** What the event loop prepares for the tree in one turn: a millisecond or two. */
+/** What the event loop prepares for the tree in one turn: a millisecond or two, and some 5 ms where all of it is compressed. */
 const sliceRecordsMax = 512;
 const sliceBytesMax = 512 * 1_024;
 /** So many are handed to the tree's thread before it is waited for. The journal shares the disk, and clients wait for that. */

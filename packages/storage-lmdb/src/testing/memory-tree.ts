@@ -16,7 +16,7 @@ const everything = { from: '', to: '\u{10ffff}~' };
 
 /** A tree for journals, in memory, of which one transaction is under way at a time. It can be cut off like a disk. */
 export class MemoryTree implements Tree {
-  readonly identity: Tree['identity'] = { replica: 1 as never, incarnation: 'test', createdMs: 0, formatVersion: 8 };
+  readonly identity: Tree['identity'] = { replica: 1 as never, incarnation: 'test', createdMs: 0, formatVersion: 9 };
   readonly folder = '';
   readonly #storage: MemoryStorage = new MemoryStorage();
   readonly #random: Random;
