@@ -1,6 +1,7 @@
 import { backupSize } from './backup-size.ts';
 import { badLines } from './bad-lines.ts';
 import { bank } from './bank.ts';
+import { beyondMemory } from './beyond-memory.ts';
 import { brokerFaults } from './broker-faults.ts';
 import { clockFaults } from './clock-faults.ts';
 import { consoleSize } from './console-size.ts';
@@ -63,6 +64,7 @@ export const scenarios: readonly Scenario[] = [
   promote10k,
   minorityWrites,
   restartSize,
+  beyondMemory,
   backupSize,
   consoleSize,
   powerCut,

@@ -1,3 +1,5 @@
+import { statSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
 import type { EncodedBatch } from './record.ts';
@@ -10,17 +12,17 @@ export const dataFileName = 'data.mdb';
 /** Views that can be open at once; LMDB refuses more (MDB_READERS_FULL). */
 const viewsMax = 1_024;
 
-/** lmdb-js documents this option and does not declare it. */
-const undeclared = { safeRestore: true };
-
 /**
  * Opens the environment. The options that matter under faults (FAULTS.md section 1): no overlapping sync, or an EIO of
  * the sync leaves the rejected write readable; safeRestore, or a power cut loses acknowledged batches or ends in
  * SIGBUS; no write map, or a full disk ends in SIGBUS.
  */
 export function openEnvironment(folder: string, mapBytes: number): Environment {
+  const path = join(folder, dataFileName);
+  // lmdb-js documents these options and does not declare them.
+  const undeclared = { safeRestore: true, noReadAhead: exceedsMemory(path) };
   return open<Uint8Array, Uint8Array>({
-    path: join(folder, dataFileName),
+    path,
     noSubdir: true,
     maxDbs: 1,
     maxReaders: viewsMax,
@@ -29,6 +31,7 @@ export function openEnvironment(folder: string, mapBytes: number): Environment {
     overlappingSync: false,
     ...undeclared,
     useWritemap: false,
+    // Its LZ4 would inflate a record before the checksum is looked at: see compression.ts for ours.
     compression: false,
     encoding: 'binary',
     keyEncoding: 'binary',
@@ -36,6 +39,15 @@ export function openEnvironment(folder: string, mapBytes: number): Environment {
     // their own, which nobody can catch, so that every failed commit would be an unhandled rejection.
     eventTurnBatching: false,
   });
+}
+
+/**
+ * With each page that is missing, the system reads up to some hundred around it. That warms a file that fits into memory; in a
+ * larger one it pushes out the pages of hot keys.
+ */
+function exceedsMemory(path: string): boolean {
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > memoryBytes;
 }
 
 /** Error numbers of LMDB and of the system, as lmdb-js reports them in `code`. */
