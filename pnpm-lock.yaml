@@ -483,6 +483,9 @@ importers:
       ws:
         specifier: 'catalog:'
         version: 8.23.0
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
 
   test/bench:
     devDependencies:

@@ -10,6 +10,21 @@ image:
 # Voters: an odd number. Fixed when the region is made; skerry member add and remove change it afterwards.
 nodes: 3
 partitions: 1
+# Nodes that hold each partition; 0: all of them.
+replication: 0
+
+# Adds pods to `nodes` while skerry_load is high, and drains them when it is low. Needs replication, more partitions than
+# maxNodes, and an adapter that serves skerry_load as a metric of pods: docs/kubernetes.md.
+autoscaling:
+  enabled: false
+  maxNodes: 7
+  # For so long the load has to be high before a pod is added, and low before one is taken away.
+  busySeconds: 120
+  idleSeconds: 600
+  # What a pod that is scaled away may take to hand over its partitions.
+  drainSeconds: 600
+  # Where callers need an access token: a secret with one under `token`, which may operate.
+  tokenSecret: ''
 
 # The other regions, each with peer addresses of some of its nodes: { south: [ws://skerry-0.south.example:7111] }
 regions: {}

@@ -23,8 +23,35 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- join "," $peers -}}
 {{- end }}
 
+{{/* ws://a.nodes:7110,… */}}
+{{- define "skerry.endpoints" -}}
+{{- $urls := list -}}
+{{- range splitList "," (include "skerry.voters" .) -}}
+{{- $urls = append $urls (printf "%s://%s.%s-nodes:7110" (include "skerry.ws" $) . $.Release.Name) -}}
+{{- end -}}
+{{- join "," $urls -}}
+{{- end }}
+
+{{/* An upgrade keeps the pods that the autoscaler added. Without the field, turning the autoscaler on would leave one pod. */}}
+{{- define "skerry.replicas" -}}
+{{- $live := dict -}}
+{{- if .Values.autoscaling.enabled -}}{{- $live = lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name -}}{{- end -}}
+{{- max .Values.nodes (dig "spec" "replicas" 0 $live) -}}
+{{- end }}
+
+{{- define "skerry.graceSeconds" -}}
+{{- add 60 (ternary .Values.autoscaling.drainSeconds 0 .Values.autoscaling.enabled) -}}
+{{- end }}
+
 {{/* What a node would refuse at its start, when the region is half made. */}}
 {{- define "skerry.check" -}}
+{{- if .Values.autoscaling.enabled -}}
+{{- $most := int .Values.autoscaling.maxNodes -}}
+{{- if not .Values.replication -}}{{- fail "autoscaling: without replication every node holds everything, and one more takes no load off the others: set replication=3" -}}{{- end -}}
+{{- if lt (int .Values.nodes) (int .Values.replication) -}}{{- fail "autoscaling: scaling down would leave fewer nodes than copies: raise nodes to replication" -}}{{- end -}}
+{{- if lt $most (int .Values.nodes) -}}{{- fail "autoscaling.maxNodes is below nodes" -}}{{- end -}}
+{{- if le (int .Values.partitions) $most -}}{{- fail (printf "autoscaling: too few partitions to spread over %d nodes: make the region with partitions=%d" $most (mul 10 $most)) -}}{{- end -}}
+{{- end -}}
 {{- range $name, $urls := .Values.regions -}}
 {{- if eq $name $.Values.region -}}{{- fail (printf "regions: %s is this region itself" $name) -}}{{- end -}}
 {{- range $urls -}}

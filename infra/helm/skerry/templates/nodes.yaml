@@ -6,7 +6,7 @@ metadata:
   labels: {{- include "skerry.labels" . | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-nodes
-  replicas: {{ .Values.nodes }}
+  replicas: {{ include "skerry.replicas" . }}
   # The first start needs a majority at once; updates go node by node all the same.
   podManagementPolicy: Parallel
   # A node is ready for local reads before it votes again: the next one waits for that.
@@ -24,7 +24,10 @@ spec:
       {{- end }}
     spec:
       # SIGTERM hands over leadership before anything ends.
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ include "skerry.graceSeconds" . }}
+      {{- if .Values.autoscaling.enabled }}
+      serviceAccountName: {{ .Release.Name }}
+      {{- end }}
       securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
@@ -38,6 +41,13 @@ spec:
         - name: skerry
           image: '{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}'
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- if .Values.autoscaling.enabled }}
+          # The first pods make the region, and stay; the others join it, and leave it.
+          command:
+            - sh
+            - -c
+            - 'if [ "${SKERRY_NODE##*-}" -lt {{ .Values.nodes }} ]; then exec skerry server; else exec node /pod/added-pod.mjs; fi'
+          {{- end }}
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           env:
             - name: SKERRY_NODE
@@ -45,6 +55,9 @@ spec:
             - { name: SKERRY_CLUSTER, value: {{ .Values.cluster | quote }} }
             - { name: SKERRY_REGION, value: {{ .Values.region | quote }} }
             - { name: SKERRY_PARTITIONS, value: {{ .Values.partitions | quote }} }
+            {{- if .Values.replication }}
+            - { name: SKERRY_REPLICATION, value: {{ .Values.replication | quote }} }
+            {{- end }}
             - { name: SKERRY_BOOTSTRAP, value: {{ include "skerry.voters" . | quote }} }
             - { name: SKERRY_PEERS, value: {{ include "skerry.peers" . | quote }} }
             {{- if .Values.regions }}
@@ -59,6 +72,16 @@ spec:
             - { name: SKERRY_TLS_CA, value: /tls/ca.pem }
             - { name: SKERRY_TLS_CERT, value: /tls/$(SKERRY_NODE).pem }
             - { name: SKERRY_TLS_KEY, value: /tls/$(SKERRY_NODE)-key.pem }
+            {{- end }}
+            {{- if .Values.autoscaling.enabled }}
+            - { name: SKERRY_ENDPOINTS, value: {{ include "skerry.endpoints" . | quote }} }
+            {{- with .Values.autoscaling.tokenSecret }}
+            - name: SKERRY_ACCESS_TOKEN
+              valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: token } }
+            {{- end }}
+            - { name: POD_ACCOUNT_FOLDER, value: /var/run/secrets/kubernetes.io/serviceaccount }
+            - { name: POD_SCALE_PATH, value: /apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ .Release.Name }}/scale }
+            - { name: POD_DRAIN_SECONDS, value: {{ .Values.autoscaling.drainSeconds | quote }} }
             {{- end }}
             {{- range $name, $value := .Values.env }}
             - { name: {{ $name }}, value: {{ $value | quote }} }
@@ -82,11 +105,17 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
+            {{- if .Values.autoscaling.enabled }}
+            - { name: pod, mountPath: /pod, readOnly: true }
+            {{- end }}
             {{- if .Values.tls.secret }}
             - { name: tls, mountPath: /tls, readOnly: true }
             {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
+        {{- if .Values.autoscaling.enabled }}
+        - { name: pod, configMap: { name: {{ .Release.Name }}-pod } }
+        {{- end }}
         {{- if .Values.tls.secret }}
         - name: tls
           secret: { secretName: {{ .Values.tls.secret }}, defaultMode: 0440 }

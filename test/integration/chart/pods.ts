@@ -1,0 +1,140 @@
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { skerryBin } from '../../faults/lib/region-node.ts';
+import { freePorts } from '../../lib/ports.ts';
+import { render } from './chart.ts';
+
+interface Container {
+  readonly command: readonly string[];
+  readonly env: readonly { readonly name: string; readonly value?: string }[];
+}
+
+const podCountMax = 4;
+const firstPort = 7_110;
+const token = 'of-the-service-account';
+const scalePath = '/apis/apps/v1/namespaces/shop/statefulsets/north/scale';
+
+/**
+ * The pods of the chart as processes of this machine: their command and environment as rendered, with folders for volumes and
+ * ports of loopback for names. Of Kubernetes there is one answer, how many replicas the StatefulSet wants.
+ */
+export class Pods {
+  /** Null: the pod is not allowed to ask. */
+  replicas: number | null = 3;
+  readonly #home: string = mkdtempSync(join(tmpdir(), 'skerry-pods-'));
+  readonly #container: Container;
+  readonly #ports: readonly number[];
+  readonly #api: Server;
+  readonly #running: Map<number, ChildProcess> = new Map();
+  readonly #logs: Map<number, string> = new Map();
+
+  private constructor(values: readonly string[], ports: readonly number[]) {
+    const { StatefulSet, ConfigMap } = render(values) as {
+      StatefulSet: { spec: { template: { spec: { containers: [Container] } } } };
+      ConfigMap: { data: Record<string, string> };
+    };
+    [this.#container] = StatefulSet.spec.template.spec.containers;
+    this.#ports = ports;
+    const at = (name: string): string => join(this.#home, name);
+    for (const [name, text] of Object.entries(ConfigMap.data)) writeFileSync(at(name), text);
+    writeFileSync(at('skerry'), `#!/bin/sh\nexec node '${skerryBin}' "$@"\n`, { mode: 0o755 });
+    execFileSync('node', [
+      skerryBin,
+      'certs',
+      'create',
+      at('certs'),
+      '--cluster',
+      'skerry',
+      '--node',
+      'k/api=127.0.0.1',
+    ]);
+    copyFileSync(at('certs/ca.pem'), at('ca.crt'));
+    writeFileSync(at('token'), token);
+    const tls = { cert: readFileSync(at('certs/api.pem')), key: readFileSync(at('certs/api-key.pem')) };
+    this.#api = createServer(tls, ({ url, headers }, response) => {
+      const isAllowed = url === scalePath && headers.authorization === `Bearer ${token}` && this.replicas !== null;
+      response.statusCode = isAllowed ? 200 : 403;
+      response.end(JSON.stringify(isAllowed ? { spec: { replicas: this.replicas } } : { message: 'forbidden' }));
+    });
+  }
+
+  static async plan(values: readonly string[]): Promise<Pods> {
+    const pods = new Pods(values, await freePorts(3 * podCountMax));
+    await once(pods.#api.listen(0, '127.0.0.1'), 'listening');
+    return pods;
+  }
+
+  /** Where a port of a pod is here. */
+  address(ordinal: number, port: number): string {
+    return `127.0.0.1:${this.#port(ordinal, port)}`;
+  }
+
+  /** Since its last start. */
+  log(ordinal: number): string {
+    return this.#logs.get(ordinal) ?? '';
+  }
+
+  /** Makes the certificate of a pod, and gives the environment that leads to it, in place of the mounted `tls.secret`. */
+  certificates(ordinal: number): Record<string, string> {
+    const at = (name: string): string => join(this.#home, 'certs', name);
+    const node = `north-${ordinal}`;
+    const args = ['certs', 'create', at(''), '--cluster', 'skerry', '--node', `north/${node}=127.0.0.1`];
+    execFileSync('node', [skerryBin, ...args]);
+    return { SKERRY_TLS_CA: at('ca.pem'), SKERRY_TLS_CERT: at(`${node}.pem`), SKERRY_TLS_KEY: at(`${node}-key.pem`) };
+  }
+
+  start(ordinal: number, more: Readonly<Record<string, string>> = {}): void {
+    const node = `north-${ordinal}`;
+    mkdirSync(join(this.#home, node), { recursive: true });
+    const here = (text: string): string =>
+      text
+        .replaceAll('$(SKERRY_NODE)', node)
+        .replaceAll(/north-(\d)\.north-nodes:(\d+)/g, (_, pod, port) => this.address(Number(pod), Number(port)))
+        .replace(/^\/data\b/, join(this.#home, node))
+        .replace(' /pod/', ` ${this.#home}/`)
+        .replace('/var/run/secrets/kubernetes.io/serviceaccount', this.#home);
+    const env = {
+      ...Object.fromEntries(this.#container.env.map(({ name, value = node }) => [name, here(value)])),
+      PATH: [this.#home, dirname(process.execPath), process.env['PATH']].join(delimiter),
+      SKERRY_HOST: '127.0.0.1',
+      SKERRY_CLIENT_PORT: String(this.#port(ordinal, firstPort)),
+      SKERRY_PEER_PORT: String(this.#port(ordinal, firstPort + 1)),
+      SKERRY_ADMIN_PORT: String(this.#port(ordinal, firstPort + 2)),
+      KUBERNETES_SERVICE_HOST: '127.0.0.1',
+      KUBERNETES_SERVICE_PORT: String((this.#api.address() as AddressInfo).port),
+      ...more,
+    };
+    const [program = '', ...args] = this.#container.command.map(here);
+    // A process group of its own, which ends as a whole, as a container does.
+    const child = spawn(program, args, { env, cwd: this.#home, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#logs.set(ordinal, '');
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (text) => this.#logs.set(ordinal, this.log(ordinal) + String(text)));
+    this.#running.set(ordinal, child);
+    child.once('close', () => this.#running.delete(ordinal));
+  }
+
+  /** SIGTERM to its first process, or SIGKILL to all of them. Resolves to the exit code. */
+  async end(ordinal: number, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<number | null> {
+    const child = this.#running.get(ordinal);
+    if (child?.pid === undefined) throw new Error(`pod ${ordinal} does not run: ${this.log(ordinal)}`);
+    process.kill(signal === 'SIGKILL' ? -child.pid : child.pid, signal);
+    const [code] = (await once(child, 'close')) as [number | null];
+    return code;
+  }
+
+  async remove(): Promise<void> {
+    await Promise.all([...this.#running.keys()].map((ordinal) => this.end(ordinal, 'SIGKILL')));
+    this.#api.close();
+    rmSync(this.#home, { recursive: true, force: true });
+  }
+
+  #port(ordinal: number, port: number): number {
+    return this.#ports[3 * ordinal + port - firstPort] as number;
+  }
+}
