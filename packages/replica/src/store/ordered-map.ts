@@ -24,6 +24,8 @@ const insertRatio = 64;
 export class OrderedMap<V> {
   readonly #values: Map<string, V> = new Map();
   readonly #indices: Map<string, Index> = new Map();
+  /** Of all keys that were set; null: no range has gone over several. */
+  #kinds: Set<string> | null = null;
 
   get size(): number {
     return this.#values.size;
@@ -41,7 +43,7 @@ export class OrderedMap<V> {
   set(key: string, value: V): void {
     const before = this.#values.size;
     this.#values.set(key, value);
-    if (this.#indices.size > 0 && this.#values.size > before) this.#added(key);
+    if ((this.#indices.size > 0 || this.#kinds !== null) && this.#values.size > before) this.#added(key);
   }
 
   delete(key: string): void {
@@ -55,23 +57,29 @@ export class OrderedMap<V> {
   *range(from: string, to: string, reverse = false): Generator<string, void, undefined> {
     if (this.#values.size === 0) return;
     const kind = kindOf(from);
-    const ordered = kind === '' || kindOf(to) !== kind ? this.#acrossKinds(from, to) : this.#orderOf(kind);
-    const start = lowerBound(ordered, from);
-    const end = lowerBound(ordered, to);
-    for (let i = 0; i < end - start; i++) {
-      const key = ordered[reverse ? end - 1 - i : start + i] as string;
-      if (this.#values.has(key)) yield key;
+    for (const one of kind !== '' && kindOf(to) === kind ? [kind] : this.#kindsIn(from, to, reverse)) {
+      const ordered = this.#orderOf(one);
+      const start = lowerBound(ordered, from);
+      const end = lowerBound(ordered, to);
+      for (let i = 0; i < end - start; i++) {
+        const key = ordered[reverse ? end - 1 - i : start + i] as string;
+        if (this.#values.has(key)) yield key;
+      }
     }
   }
 
-  #acrossKinds(from: string, to: string): readonly string[] {
-    return [...this.#values.keys()]
-      .filter((key) => compareText(key, from) >= 0 && compareText(key, to) < 0)
+  /** A snapshot goes over all kinds of a partition. Each is put in order when its turn comes, and stays so. */
+  #kindsIn(from: string, to: string, reverse: boolean): string[] {
+    this.#kinds ??= new Set(Array.from(this.#values.keys(), kindOf));
+    const kinds = [...this.#kinds]
+      .filter((kind) => compareText(kind, to) < 0 && (compareText(kind, from) >= 0 || from.startsWith(kind)))
       .sort(compareText);
+    return reverse ? kinds.reverse() : kinds;
   }
 
   #added(key: string): void {
     const kind = kindOf(key);
+    this.#kinds?.add(kind);
     const index = this.#indices.get(kind);
     if (index === undefined) return;
     index.added.push(key);
@@ -82,8 +90,8 @@ export class OrderedMap<V> {
     const index = this.#indices.get(kind);
     if (index === undefined) {
       const ordered: string[] = [];
-      for (const key of this.#values.keys()) if (kindOf(key) === kind) ordered.push(key);
-      ordered.sort(compareText);
+      for (const key of this.#values.keys()) if (key.startsWith(kind) && kindOf(key) === kind) ordered.push(key);
+      sort(ordered);
       this.#indices.set(kind, { ordered, added: [], inserted: 0 });
       return ordered;
     }
@@ -96,7 +104,7 @@ export class OrderedMap<V> {
       return ordered;
     }
     index.inserted = 0;
-    index.ordered = joined(index.ordered, index.added.sort(compareText), this.#values);
+    index.ordered = joined(index.ordered, sort(index.added), this.#values);
     index.added = [];
     return index.ordered;
   }
@@ -104,6 +112,11 @@ export class OrderedMap<V> {
 
 function kindOf(key: string): string {
   return key.charCodeAt(0) === 0x73 ? key.slice(0, stateKindLength) : key.charAt(0);
+}
+
+/** The order of UTF-16 units, which the engine has several times as fast, is that of code points where there are no surrogates. */
+function sort(keys: string[]): string[] {
+  return keys.some((key) => /[\ud800-\udfff]/.test(key)) ? keys.sort(compareText) : keys.sort();
 }
 
 function insert(ordered: string[], key: string): void {

@@ -19,6 +19,24 @@ class Tree extends MemoryStorage {
 }
 
 describe('the overlay', () => {
+  it('gives a view of many keys without copying them, and carries the newest value of each all the same', () => {
+    const overlay = new Overlay();
+    const many = Array.from({ length: 5_000 }, (_, i) => put(`k${i}`, 'old'));
+    overlay.add(encodeJournalBatch(many), 1);
+    const view = overlay.viewOver(new Tree());
+    overlay.add(encodeJournalBatch([put('k1', 'new'), remove('k2'), put('later', '')]), 1);
+    expect(['k1', 'k2', 'later'].map((key) => view.get(key))).toEqual([
+      utf8Encode('old'),
+      utf8Encode('old'),
+      undefined,
+    ]);
+    expect([...overlay.over(new Tree()).scan(everything)]).toHaveLength(5_000);
+    overlay.add(encodeJournalBatch([put('next', '')]), 2);
+    const full = overlay.oldestFull()!;
+    expect([overlay.fullCount, [...full.keys()].length]).toEqual([1, 5_001]);
+    expect(['k1', 'k2'].map((key) => full.write(key).value)).toEqual([utf8Encode('new'), null]);
+  });
+
   it('answers for what it has, deletions too, and leaves the rest to the tree', () => {
     const tree = new Tree();
     tree.take(put('a', 'old'), put('b', 'old'), put('c', 'old'));

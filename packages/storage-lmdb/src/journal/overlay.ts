@@ -10,12 +10,18 @@ interface Held {
   readonly length: number;
 }
 
+type Layer = OrderedMap<Held>;
+
 /** The newest value of each key that a file of the journal has. */
-interface Layer {
+interface File {
   readonly file: number;
-  readonly values: OrderedMap<Held>;
+  /** Newest first. There are several where views were opened: each has kept what there was. */
+  layers: readonly Layer[];
   bytes: number;
 }
+
+/** A view copies a newest layer of up to so many keys. A larger one it takes as it is, and later writes go to a new one. */
+const copiedMax = 4_096;
 
 /** What a full file has for the tree. */
 export interface FullFile {
@@ -27,16 +33,18 @@ export interface FullFile {
 
 /** What the journal has and the tree may not have yet. It is read before the tree. */
 export class Overlay {
-  /** Newest first. Only the first one changes. */
+  /** Newest first. */
+  #files: readonly File[] = [];
+  /** Those of all files, newest first. Only the first one changes. */
   #layers: readonly Layer[] = [];
 
   /** Files that are full, and not yet in the tree. */
   get fullCount(): number {
-    return Math.max(0, this.#layers.length - 1);
+    return Math.max(0, this.#files.length - 1);
   }
 
   get bytes(): number {
-    return this.#layers.reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.#files.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Null: the key is deleted; undefined: only the tree knows. */
@@ -46,31 +54,33 @@ export class Overlay {
 
   /** The batch is durable, in that file. */
   add({ content, keys, places }: JournalBatch, file: number): void {
-    let [top] = this.#layers;
-    if (top?.file !== file) this.#layers = [(top = { file, values: new OrderedMap(), bytes: 0 }), ...this.#layers];
-    top.bytes += content.length;
+    if (this.#files[0]?.file !== file) this.#setFiles([{ file, layers: [new OrderedMap()], bytes: 0 }, ...this.#files]);
+    (this.#files[0] as File).bytes += content.length;
+    const top = this.#layers[0] as Layer;
     for (let i = 0; i < keys.length; i++)
-      top.values.set(keys[i] as string, { content, at: places[2 * i] as number, length: places[2 * i + 1] as number });
+      top.set(keys[i] as string, { content, at: places[2 * i] as number, length: places[2 * i + 1] as number });
   }
 
   /** The oldest full file, for the tree; null: there is none. */
   oldestFull(): FullFile | null {
-    const oldest = this.#layers.at(-1);
-    if (oldest === undefined || this.#layers.length === 1) return null;
-    const others = this.#layers.slice(1, -1);
+    const oldest = this.#files.at(-1);
+    if (oldest === undefined || this.#files.length === 1) return null;
+    const full = this.#files.slice(1).flatMap(({ layers }) => layers);
     return {
       file: oldest.file,
       *keys() {
-        for (const key of oldest.values.keys())
-          if (!others.some(({ values }) => values.get(key) !== undefined)) yield key;
+        for (const layer of oldest.layers) {
+          const newer = full.slice(0, full.indexOf(layer));
+          for (const key of layer.keys()) if (!newer.some((one) => one.get(key) !== undefined)) yield key;
+        }
       },
-      write: (key) => ({ key, value: find([oldest], key) ?? null }),
+      write: (key) => ({ key, value: find(oldest.layers, key) ?? null }),
     };
   }
 
   /** The tree has it. */
   dropOldest(): void {
-    this.#layers = this.#layers.slice(0, -1);
+    this.#setFiles(this.#files.slice(0, -1));
   }
 
   /** What is here over `tree`, as both are when they are asked. */
@@ -80,12 +90,22 @@ export class Overlay {
 
   /** What is here now over `tree`; what comes later does not show. */
   viewOver(tree: StorageReader): StorageReader {
-    const [top, ...closed] = this.#layers;
-    if (top === undefined) return tree;
-    const values: OrderedMap<Held> = new OrderedMap();
-    for (const key of top.values.keys()) values.set(key, top.values.get(key) as Held);
-    const layers = [{ ...top, values }, ...closed];
+    const [newest] = this.#files;
+    if (newest === undefined) return tree;
+    if ((this.#layers[0] as Layer).size > copiedMax) {
+      newest.layers = [new OrderedMap(), ...newest.layers];
+      this.#setFiles(this.#files);
+    }
+    const [top, ...closed] = this.#layers as [Layer, ...Layer[]];
+    const copy: Layer = new OrderedMap();
+    for (const key of top.keys()) copy.set(key, top.get(key) as Held);
+    const layers = [copy, ...closed];
     return readerOver(() => layers, tree);
+  }
+
+  #setFiles(files: readonly File[]): void {
+    this.#files = files;
+    this.#layers = files.flatMap(({ layers }) => layers);
   }
 }
 
@@ -105,8 +125,8 @@ function readerOver(layersNow: () => readonly Layer[], tree: StorageReader): Sto
 
 /** Null: the key is deleted; undefined: only the tree knows. */
 function find(layers: readonly Layer[], key: string): Uint8Array | null | undefined {
-  for (const { values } of layers) {
-    const held = values.get(key);
+  for (const layer of layers) {
+    const held = layer.get(key);
     if (held === undefined) continue;
     const { content, at, length } = held;
     return length < 0 ? null : new Uint8Array(content.buffer, content.byteOffset + at, length);
@@ -120,7 +140,7 @@ function* keysIn(
   { from, to, reverse = false }: StorageRange,
 ): Generator<string, void, undefined> {
   const sign = reverse ? -1 : 1;
-  const ranges = layers.map(({ values }) => values.range(from, to, reverse));
+  const ranges = layers.map((layer) => layer.range(from, to, reverse));
   const heads = ranges.map((range) => range.next());
   for (;;) {
     let first: string | null = null;
