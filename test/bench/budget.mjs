@@ -4,7 +4,8 @@
  * second and latency. CPU per operation says more than calls per second on a machine that does other things as well.
  *
  *   node test/bench/budget.mjs [set|get|localGet|localSet|swap|add] [--in-flight 256] [--seconds 5] [--nodes 3]
- *                               [--value-bytes 256] [--keys 10000] [--profile FOLDER] [--idle] [--secure] [-o json]
+ *                               [--value-bytes 256] [--keys 10000] [--partitions 1] [--profile FOLDER] [--idle]
+ *                               [--secure] [-o json]
  *
  * `--profile FOLDER` leaves a `.cpuprofile` of each process there (the figures are then somewhat too high). `--idle`
  * measures the nodes with no client at all. `--secure`: with TLS between all of them, and access rules.
@@ -30,6 +31,7 @@ const { values: options, positionals } = parseArgs({
     nodes: { type: 'string', default: '3' },
     'value-bytes': { type: 'string', default: '256' },
     keys: { type: 'string', default: '10000' },
+    partitions: { type: 'string', default: '1' },
     profile: { type: 'string' },
     at: { type: 'string', default: 'follower' },
     idle: { type: 'boolean', default: false },
@@ -195,6 +197,8 @@ function startNodes(folder, names) {
         names.join(','),
         '--peers',
         peers.join(','),
+        '--partitions',
+        options.partitions,
         '--log-level',
         'error',
         ...secureFlags(folder, name),

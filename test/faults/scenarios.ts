@@ -46,6 +46,7 @@ import { restartSize } from './restart-size.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { slowLine } from './slow-line.ts';
 import { slowDisks } from './slow-disks.ts';
+import { split } from './split.ts';
 import { starved } from './starved.ts';
 import { stayHome } from './stay-home.ts';
 import { twoSurvivors } from './two-survivors.ts';
@@ -58,6 +59,7 @@ export const scenarios: readonly Scenario[] = [
   handOver,
   rollingRestart,
   growth,
+  split,
   quorumless,
   holdersAway,
   twoSurvivors,

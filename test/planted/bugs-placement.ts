@@ -1,4 +1,4 @@
-import { placement, tests, type PlantedBug } from './lib/bug.ts';
+import { placement, splits, tests, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of partitions that move between nodes. */
 export const placementBugs: readonly PlantedBug[] = [
@@ -56,5 +56,37 @@ export const placementBugs: readonly PlantedBug[] = [
       },
     ],
     bench: placement,
+  },
+  {
+    name: 'split-copy-misses-writes',
+    what: 'What is written to a key after it was copied for the half that goes is not copied again.',
+    edits: [
+      {
+        file: 'packages/replica/src/state/half-copy.ts',
+        find: 'for (const name of this.#changed) this.#copy(name, null);',
+        replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
+      },
+    ],
+    bench: splits,
+  },
+  {
+    name: 'split-leaves-pending-behind',
+    what: 'Writes that are pending when a partition splits stay with the half that keeps its number.',
+    edits: [
+      { file: 'packages/replica/src/placement/splits.ts', find: 'half.pending.inherit(whole.pending);', replace: '' },
+    ],
+    bench: splits,
+  },
+  {
+    name: 'split-forgets-sessions',
+    what: 'The half that goes begins without the sessions of clients.',
+    edits: [
+      {
+        file: 'packages/replica/src/state/half-copy.ts',
+        find: "new Set('crxzeytagvdw')",
+        replace: "new Set('eytagvdw')",
+      },
+    ],
+    bench: splits,
   },
 ];

@@ -48,9 +48,8 @@ export const replicaBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/replica/src/state/commands/promote.ts',
-        find: '  if (session.done.has(id.sequence)) {\n    // Its client had it fenced',
-        replace:
-          '  if (session.done.has(id.sequence) && !session.promoted.has(id.sequence)) {\n    // Its client had it fenced',
+        find: '  if (fate !== null) {',
+        replace: "  if (fate === 'done') {",
       },
       {
         file: 'packages/replica/src/writes/proposals.ts',
@@ -66,9 +65,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/commands/promote.ts',
-        find: '  if (session.done.has(id.sequence)) {\n    // Its client had it fenced',
-        replace:
-          '  if (session.done.has(id.sequence) && !session.promoted.has(id.sequence)) {\n    // Its client had it fenced',
+        find: '  if (fate !== null) {',
+        replace: "  if (fate === 'done') {",
       },
     ],
     bench: simulator,

@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -11,6 +11,8 @@ interface Simulator {
   readonly withBank: unknown;
   /** To one in which partitions are placed on some of the nodes. */
   readonly withPlacement: unknown;
+  /** To one in which they split. */
+  readonly withSplits: unknown;
   runSeed(
     seed: number,
     options: { readonly adjust?: unknown },
@@ -18,8 +20,10 @@ interface Simulator {
 }
 
 const [index = '', first = '1', count = '1', worlds = 'simulator'] = process.argv.slice(2);
-const { runSeed, withBank, withPlacement, withUsers } = (await import(pathToFileURL(index).href)) as Simulator;
-const adjust = { clients: withUsers, bank: withBank, placement: withPlacement }[worlds];
+const { runSeed, withBank, withPlacement, withSplits, withUsers } = (await import(
+  pathToFileURL(index).href
+)) as Simulator;
+const adjust = { clients: withUsers, bank: withBank, placement: withPlacement, splits: withSplits }[worlds];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed++) {
   const { violations } = await runSeed(seed, adjust === undefined ? {} : { adjust });
   // The line also says that this process is alive.

@@ -136,6 +136,8 @@ export type ControlOperation =
       readonly add: readonly MemberSpec[];
       readonly remove: readonly NodeId[];
     }
+  /** Each partition splits in two, as often as it takes to have `count`; other regions follow. Answered when this one has them. */
+  | { readonly kind: 'splitPartitions'; readonly count: number }
   | { readonly kind: 'regions' }
   | { readonly kind: 'addRegion'; readonly region: RegionId; readonly urls: readonly string[] }
   /** What it has not sent is offered to the merge when it comes back; then it is re-seeded. */

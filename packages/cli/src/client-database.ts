@@ -108,6 +108,7 @@ function databaseOf(client: Client, onAway: NonNullable<ConnectOptions['onAway']
     regions: (options) => client.regions(options),
     addRegion: (region, urls, options) => client.addRegion(region, urls, options),
     evictRegion: (region, options) => client.evictRegion(region, options),
+    splitPartitions: (count, options) => client.splitPartitions(count, options),
     lock: (name, { wait, ...options }) =>
       wait ? lock(client, name, options) : lock(client, name, { ...options, wait }),
     getLastLog: (server, rawLogs, signal) => getLastLog(client, server, rawLogs, { signal }),

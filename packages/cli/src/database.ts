@@ -74,6 +74,7 @@ export interface Database {
   /** `urls`: where nodes of the region listen for nodes. */
   addRegion(region: RegionId, urls: readonly string[], options: CallOptions): Promise<void>;
   evictRegion(region: RegionId, options: CallOptions): Promise<void>;
+  splitPartitions(count: number, options: CallOptions): Promise<void>;
   /** Recipe lock; null: `wait` is false and another holder has it. Rejects when `signal` is aborted. */
   lock(name: string, options: LockOptions): Promise<Hold | null>;
   /** Recipe getLastLog: the suffix of `rawLogs`, in whole lines, that was not returned before for this server. */

@@ -70,6 +70,10 @@ const listed: Readonly<Record<string, Listed>> = {
     about: 'the nodes of a region',
     load: async () => (await import('./commands/member.ts')).memberCommand,
   },
+  partitions: {
+    about: 'the partitions of a region: where they are, and more of them',
+    load: async () => (await import('./commands/partitions.ts')).partitionsCommand,
+  },
   region: {
     about: 'the regions and how far they are apart',
     load: async () => (await import('./commands/region.ts')).regionCommand,

@@ -374,6 +374,11 @@ export class Client extends TypedValues {
     answerOf(await this.#ask({ kind: 'evictRegion', region: region as RegionId }, options), 'done');
   }
 
+  /** Splits each partition in two, as often as it takes to have `count`; other regions follow. Resolves when this region has them. */
+  async splitPartitions(count: number, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.#ask({ kind: 'splitPartitions', count }, options), 'done');
+  }
+
   /** The nodes of the region, as the servers last told. */
   get members(): readonly Member[] {
     return this.#regions.welcome?.members ?? [];

@@ -74,10 +74,7 @@ export class Dispatcher {
         onMessages: (way, messages) => {
           this.#receive(way, messages);
         },
-        onLost: (way, partition) => {
-          this.#lose(way, partition);
-          this.#advanceAll();
-        },
+        onLost: (way, partition) => this.#sendAgain(this.#open.takeAll(way, partition), { andAll: true }),
       },
     });
     this.#open = new OpenCalls(this.#ways);
@@ -347,10 +344,11 @@ export class Dispatcher {
     if (this.#ways.judge(entry, answer)) return;
     const { request } = entry;
     const nowMs = this.#host.nowMs();
-    const verdict = this.#choice.judge(request, answer, { welcome: this.welcome, nowMs });
+    const group = this.#ways.groupOf(request);
+    const verdict = this.#choice.judge(request, answer, { welcome: this.welcome, nowMs, group });
     if (verdict.go === 'any') this.#connector.moveOn();
     else if (verdict.go === 'to') this.#connector.moveTo(verdict.node);
-    else if (this.#connector.isSeeking || !isForLeader(request) || !this.#ways.shortcuts.detour(request, nowMs)) return;
+    else if (this.#connector.isSeeking || !isForLeader(request) || !this.#ways.shortcuts.detour(group, nowMs)) return;
     this.#alarm.at(0);
   }
 
@@ -360,7 +358,7 @@ export class Dispatcher {
     link.awaiting = false;
     this.#ways.main.views.connected();
     this.names.welcomed();
-    this.#ways.shortcuts.learn(welcome, this.#host.nowMs());
+    this.#sendAgain(this.#ways.learn(welcome, this.#open, this.#host.nowMs()) ?? []);
     for (const entry of this.#calls.all()) entry.heldUntilMs = 0;
     this.#advanceAll();
     this.#streams.sendAll(link);
@@ -373,16 +371,15 @@ export class Dispatcher {
     // No node will read that one. All others are sent again.
     if (end?.goodbye != null && end.refusedRequest !== null)
       this.#answered(end.refusedRequest, { ...end.goodbye, kind: 'error' }, this.#host.nowMs());
-    this.#lose(this.#ways.main);
+    this.#sendAgain(this.#open.takeAll(this.#ways.main));
     this.#tellTrouble();
     this.#alarm.at(0);
   }
 
-  /** What was on this way, all or of one partition, is to be sent again. */
-  #lose(way: Way, partition: number | null = null): void {
-    const nowMs = this.#host.nowMs();
-    for (const entry of this.#open.takeAll(way, partition))
-      if ('call' in entry) this.#apply(entry, entry.call.lost(nowMs));
+  /** What was on the wire is there no more. `andAll`: those that waited behind it go on, too. */
+  #sendAgain(lost: ReturnType<OpenCalls['takeAll']>, { andAll } = { andAll: false }): void {
+    for (const entry of lost) if ('call' in entry) this.#apply(entry, entry.call.lost(this.#host.nowMs()));
+    if (andAll) this.#advanceAll();
   }
 
   #receive(way: Way, messages: readonly ServerMessage[]): void {
@@ -408,7 +405,8 @@ export class Dispatcher {
   #learn(way: Way, message: MembersMessage): void {
     if (this.welcome === null) return;
     const { members, leaders, regions } = message;
-    this.#ways.shortcuts.learn({ ...this.welcome, members, leaders }, this.#host.nowMs());
+    const taken = this.#ways.learn({ ...this.welcome, members, leaders }, this.#open, this.#host.nowMs());
+    if (taken !== null) this.#sendAgain(taken, { andAll: true });
     this.#alarm.at(0);
     if (way !== this.#ways.main) return;
     this.#connector.setLeaders(message);

@@ -3,7 +3,7 @@ import type { Host } from './host.ts';
 import { SkerryError } from './errors.ts';
 
 export interface LeaseOptions {
-  /** Fixes the partition: the lease can hold keys of this partition. */
+  /** Fixes the partition: the lease can hold keys of this partition, also once that has split. */
   readonly key: string;
   /** 1 to 64 of `[A-Za-z0-9._-]`; random when absent. */
   readonly id?: string;

@@ -34,14 +34,18 @@ export class NodeChoice {
   judge(
     { patient, byLeader, partition }: Traits,
     answer: Answer,
-    { welcome, nowMs }: { readonly welcome: WelcomeMessage | null; readonly nowMs: number },
+    {
+      welcome,
+      nowMs,
+      group,
+    }: { readonly welcome: WelcomeMessage | null; readonly nowMs: number; readonly group: number },
   ): Verdict {
     if (!patient && 'timeout' in answer) {
       // A node that answers consistent calls only with timeouts may be cut off from the quorum that others have.
       if (answer.timeout) return this.leaves(nowMs) ? { go: 'any' } : stay;
       this.#restlessness.calm();
     }
-    if (!byLeader || partition === null || !this.#attraction.note(partition) || welcome === null) return stay;
+    if (!byLeader || partition === null || !this.#attraction.note(group) || welcome === null) return stay;
     const node = this.#attraction.target(welcome.leaders, welcome.node, nowMs);
     return node === null ? stay : { go: 'to', node };
   }

@@ -13,6 +13,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'leaseRevoke':
     case 'transferLeadership':
     case 'changeMembers':
+    case 'splitPartitions':
       return true;
     case 'set':
       return typeof operation.lease === 'string' || (operation.consistent && !failover);

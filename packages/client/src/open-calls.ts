@@ -12,6 +12,8 @@ export const turnMsMax = 500;
 export interface Directions {
   /** Of all that no leader is asked for. */
   readonly main: Way;
+  /** The partition that has the keys of a call for a leader: that of the request, unless it has split. */
+  groupOf(request: CallRequest): number;
   /** Of a call for the leader of its partition. */
   toLeader(request: CallRequest, nowMs: number): Way;
   /** Is told of those that are on the wire. */
@@ -113,7 +115,7 @@ export class OpenCalls {
     const age = (id: number): number => (this.#lastId - id) >>> 0;
     const lost = this.#byId
       .entries()
-      .filter(([, entry]) => entry.way === way && (partition === null || isOf(entry, partition)))
+      .filter(([, entry]) => entry.way === way && (partition === null || this.#isOf(entry, partition)))
       .sort(([a], [b]) => age(b) - age(a));
     for (const [, entry] of lost) this.remove(entry);
     // Those that wait are asked about anew, in order, once there is another link; and that may be a longer one.
@@ -126,6 +128,17 @@ export class OpenCalls {
       if (convoy.size === 0) this.#queues.delete(of);
     }
     return lost.map(([, entry]) => entry);
+  }
+
+  /** All calls for leaders, on whatever way, are there no more, nor do any wait. */
+  takeForLeaders(): readonly (CallEntry | StreamEntry)[] {
+    const groups = [...this.#queues].filter(([of]) => of >= 0);
+    const ways = new Set([this.#directions.main, ...this.#byId.entries().flatMap(([, { way }]) => way ?? [])]);
+    return groups.flatMap(([group]) => [...ways].flatMap((way) => this.takeAll(way, group)));
+  }
+
+  #isOf(entry: CallEntry | StreamEntry, group: number): boolean {
+    return 'call' in entry && isForLeader(entry.request) && this.#directions.groupOf(entry.request) === group;
   }
 
   /** False: its way is another one than that of calls before it, which are to arrive first. */
@@ -150,7 +163,7 @@ export class OpenCalls {
     const { main } = this.#directions;
     const isOfNode = isLocal(request.operation);
     const partition = request.partition ?? -1;
-    const of = isOfNode ? -1 : isForLeader(request) ? partition : -3 - partition;
+    const of = isOfNode ? -1 : isForLeader(request) ? this.#directions.groupOf(request) : -3 - partition;
     let queue = this.#queues.get(of);
     if (queue === undefined) {
       const window = new Window(main.link?.roundTripMs ?? 0, isOfNode);
@@ -168,10 +181,6 @@ function countAwaited(way: Way, change: 1 | -1): void {
 
 function isUrgent(entry: CallEntry | StreamEntry): boolean {
   return 'call' in entry && !entry.request.patient;
-}
-
-function isOf(entry: CallEntry | StreamEntry, partition: number): boolean {
-  return 'call' in entry && entry.request.partition === partition;
 }
 
 function isLocalWrite(entry: CallEntry | StreamEntry): entry is CallEntry {

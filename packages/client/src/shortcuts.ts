@@ -3,7 +3,6 @@ import type { MembersMessage, ServerMessage } from '@skerry/protocol';
 import { endpointUrls } from './directory.ts';
 import type { Host } from './host.ts';
 import { Link, type LinkEnd, type LinkOptions } from './link.ts';
-import type { Traits } from './traits.ts';
 import { Views } from './views.ts';
 import type { Way } from './way.ts';
 
@@ -101,8 +100,8 @@ export class Shortcuts {
   }
 
   /** A call for the leader took the main way. True: look at {@link tick} now. */
-  detour({ partition }: Pick<Traits, 'partition'>, nowMs: number): boolean {
-    const leader = this.#map?.leaders[partition ?? -1] ?? null;
+  detour(partition: number, nowMs: number): boolean {
+    const leader = this.#map?.leaders[partition] ?? null;
     if (leader === null || leader === this.#map?.node || this.#options.shortcutEveryMs === 0) return false;
     let target = this.#targets.get(leader);
     if (target === undefined) {

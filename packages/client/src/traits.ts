@@ -49,6 +49,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
       };
     case 'resolve':
     case 'watch':
+    case 'splitPartitions':
       return { ...other, patient: true };
     case 'transferLeadership':
     case 'changeMembers':

@@ -1,12 +1,13 @@
-import type { Answer, ErrorCode } from '@skerry/protocol';
+import { partitionOf, type Answer, type ErrorCode, type WelcomeMessage } from '@skerry/protocol';
 import type { CallEntry, CallRequest } from './call-entry.ts';
 import type { Host } from './host.ts';
 import type { Link } from './link.ts';
 import { LocalWrites } from './local-writes.ts';
-import type { Directions } from './open-calls.ts';
+import type { Directions, OpenCalls } from './open-calls.ts';
 import { MainCatchUp, type MainCatchUpParts } from './main-catch-up.ts';
 import { Shortcuts, type ShortcutListener, type ShortcutOptions } from './shortcuts.ts';
 import type { SessionToken } from './token.ts';
+import { txnPartition } from './txn-traits.ts';
 import { Views } from './views.ts';
 import type { Way } from './way.ts';
 
@@ -28,6 +29,8 @@ export class Ways implements Directions {
   readonly main: Way;
   readonly shortcuts: Shortcuts;
   readonly localWrites: LocalWrites;
+  /** So many partitions the region has; 0: as many as it began with, by which writes are counted and sessions kept. */
+  #splitCount = 0;
   readonly #catchUp: MainCatchUp;
 
   constructor({ host, options, token, link, urls, listener, ...parts }: WaysParts) {
@@ -44,8 +47,28 @@ export class Ways implements Directions {
     this.#catchUp = new MainCatchUp(views, { host, ...parts });
   }
 
-  toLeader({ partition }: CallRequest, nowMs: number): Way {
-    const shortcut = partition === null ? null : this.shortcuts.to(partition, nowMs);
+  /**
+   * Who leads what. Calls of one key keep their order by waiting in one queue, which is another one after a split: then those that are
+   * open are taken back, and answered here. null: there was no split.
+   */
+  learn(map: WelcomeMessage, open: OpenCalls, nowMs: number): ReturnType<OpenCalls['takeForLeaders']> | null {
+    this.shortcuts.learn(map, nowMs);
+    if (map.leaders.length <= Math.max(map.partitionCount, this.#splitCount)) return null;
+    const taken = open.takeForLeaders();
+    this.#splitCount = map.leaders.length;
+    return taken;
+  }
+
+  groupOf({ operation, partition }: CallRequest): number {
+    if (this.#splitCount === 0) return partition ?? -1;
+    if (operation.kind === 'txn')
+      return txnPartition(operation.compares, [...operation.then, ...operation.otherwise], this.#splitCount);
+    return 'key' in operation ? partitionOf(operation.key, this.#splitCount) : (partition ?? -1);
+  }
+
+  toLeader(request: CallRequest, nowMs: number): Way {
+    const { partition } = request;
+    const shortcut = partition === null ? null : this.shortcuts.to(this.groupOf(request), nowMs);
     return shortcut === null || this.localWrites.isAny(partition as number, nowMs) ? this.main : shortcut;
   }
 

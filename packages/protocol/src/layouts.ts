@@ -156,6 +156,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     addRegion: [19, { region: regionName, urls: list(text) }],
     evictRegion: [20, { region: regionName }],
     renewLeases: [21, { leases: list(lease), key: keyText }],
+    splitPartitions: [22, { count: positive }],
   },
   'UNKNOWN_OPERATION',
 );

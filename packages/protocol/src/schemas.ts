@@ -166,6 +166,7 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('regions') }),
   z.strictObject({ kind: z.literal('addRegion'), region, urls: z.array(text) }),
   z.strictObject({ kind: z.literal('evictRegion'), region }),
+  z.strictObject({ kind: z.literal('splitPartitions'), count: positive }),
 ]);
 const writeId = z.strictObject({ client, sequence: positive, answeredBelow: positive, retry: z.boolean() });
 

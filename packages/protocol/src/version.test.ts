@@ -14,9 +14,9 @@ import { describeLayouts } from './testing/describe.ts';
 const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
   // With UNAUTHENTICATED and FORBIDDEN, which only clusters with access rules say: no client of before is let in there; and with
-  // RATE_LIMITED, which such clients are told as OVERLOADED. And with `renewLeases`, whose answer only who asks so is given; nodes of
-  // before answer UNKNOWN_OPERATION.
-  2: '2ec5583fded7f6c14749317ef6371c04',
+  // RATE_LIMITED, which such clients are told as OVERLOADED. And with `renewLeases` and `splitPartitions`, whose answers only who
+  // asks so is given; nodes of before answer UNKNOWN_OPERATION.
+  2: '9285e3027f305d3e671eb59441d89217',
 };
 
 it('changes only with a new protocol version', () => {

@@ -35,7 +35,8 @@ export {
 } from './turn/replica-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export { Replica } from './replica.ts';
-export { storedFacts, type StoredFacts } from './stored-facts.ts';
+export { isOfKey, positionsOfKey } from './state/seen-in.ts';
+export { hasSplit, storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
   storedEntries,

@@ -1,37 +1,32 @@
-import { Fifo, type NodeId, type PartitionId } from '@skerry/base';
+import type { NodeId, PartitionId } from '@skerry/base';
 import { type CausalContext, type Dot, type HybridClock } from '@skerry/crdt';
-import { logIndex, simpleConfig, term, type ConfigState, type Entry, type Output, type Raft } from '@skerry/raft';
+import { logIndex, term, type ConfigState, type Entry, type Output, type Raft } from '@skerry/raft';
 import { CausalityWaits } from './offline/causality.ts';
 import { ClusterTime } from './group/cluster-time.ts';
+import { Committed } from './group/committed.ts';
 import { Departure } from './group/departure.ts';
+import { Division } from './group/division.ts';
 import type { PartitionEvents } from './group/events.ts';
 import { Gates } from './offline/gates.ts';
 import { raftKeys } from './store/keys.ts';
 import { HeldKeys } from './transactions/held-keys.ts';
 import { LocalViews } from './offline/local-views.ts';
-import {
-  isJoining,
-  isMajorityConnected,
-  joiningConfig,
-  Membership,
-  standAlone,
-  successorOf,
-} from './group/membership.ts';
+import { isJoining, isMajorityConnected, Membership, successorOf } from './group/membership.ts';
 import type { OfflineCore } from './offline/core.ts';
-import { openRaft } from './group/open-raft.ts';
+import { openGroup } from './group/open-group.ts';
 import type { PartitionMessage } from './turn/peer-message.ts';
 import { PendingWrites } from './offline/pending.ts';
 import { Promotions } from './offline/promotions.ts';
 import { Proposals } from './writes/proposals.ts';
-import { isForgotten, StoredLog } from './group/stored-log.ts';
+import type { StoredLog } from './group/stored-log.ts';
 import { ReadAhead } from './offline/read-ahead.ts';
 import { Reads, type WaitingRead } from './group/reads.ts';
 import { SnapshotReceiver } from './group/snapshot-receiver.ts';
 import { SnapshotSender } from './group/snapshot-sender.ts';
 import { decodeBatch } from './state/batch.ts';
 import { RegionLinks } from './regions/region-links.ts';
-import { isPlacedElsewhere } from './state/placement.ts';
-import { StateMachine } from './state/state-machine.ts';
+import type { Slice } from './state/slice.ts';
+import { StateMachine, type StateOptions } from './state/state-machine.ts';
 import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
 
@@ -43,8 +38,6 @@ export interface PartitionOptions {
 }
 
 const pruneEveryMs = 250;
-/** The log of a new cluster starts behind this position, so that a node that joins always gets the first members by snapshot. */
-export const logStart = { index: 1, term: 1 };
 
 /** This node's part in one partition: joins raft with the state machine, the pending writes and the calls under way. */
 export class Partition implements OfflineCore {
@@ -53,10 +46,12 @@ export class Partition implements OfflineCore {
   readonly pending: PendingWrites;
   readonly gates: Gates = new Gates();
   readonly clusterTime: ClusterTime;
+  readonly proposals: Proposals;
   readonly writes: Writes;
   readonly promotions: Promotions;
   readonly membership: Membership;
   readonly departure: Departure;
+  readonly division: Division;
   readonly links: RegionLinks;
   readonly causality: CausalityWaits;
   readonly readAhead: ReadAhead = new ReadAhead();
@@ -72,13 +67,11 @@ export class Partition implements OfflineCore {
   /** True if a restart would find `config`, and not the one before it. */
   isConfigDurable = true;
   readonly #reads: Reads;
-  readonly #proposals: Proposals;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #log: StoredLog;
   readonly #events: PartitionEvents<Partition>;
-  /** Committed and not yet applied, in order. `config`: comes into force with the entry. */
-  readonly #committed: Fifo<{ readonly entry: Entry; readonly config: ConfigState | null }> = new Fifo();
+  readonly #committed: Committed;
   #generation: number;
   /** Applied index whose state is durable: the log before it is not needed for a restart. */
   #appliedDurable: number;
@@ -91,38 +84,27 @@ export class Partition implements OfflineCore {
     this.turn = turn;
     this.clock = clock;
     this.#events = events;
-    const { options, store } = turn;
-    this.#generation = store.get(raftKeys(id).generation)?.[0] ?? 0;
-    // Whoever left the group once founds it no more.
-    const founders = isForgotten(store, id) ? null : options.bootstrap;
-    this.config = founders === null ? joiningConfig : simpleConfig(founders);
-    const initial = founders === null ? { index: 0, term: 0 } : logStart;
-    this.state = new StateMachine(store, {
-      region: options.region,
-      partition: id,
-      generation: this.#generation,
-      initial: { config: this.config, applied: initial.index, term: initial.term },
-    });
-    this.clusterTime = new ClusterTime(this.state.header.clusterMs, turn.now.monoMs);
-    this.#appliedDurable = this.state.applied;
+    this.#committed = new Committed(turn);
     this.#sender = new SnapshotSender({
       turn,
       partition: id,
-      storage: store.durableSource,
+      storage: turn.store.durableSource,
       onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
     });
-    this.#log = new StoredLog(store, id, { initial, newestSnapshot: () => this.#sender.newest() });
-    if (options.isSoleVoter === true && !isPlacedElsewhere(store, id, options.node))
-      standAlone(this.state, this.#log, options.node);
-    this.config = this.state.header.config;
-    // After a crash between the two: what the log has not, the feed has not either.
-    this.state.trimFeed(this.#log.firstIndex() - 1);
-    this.raft = openRaft(turn, this.#log, { config: this.config, applied: this.state.applied, initial });
+    const { generation, state, log, raft } = openGroup(turn, id, () => this.#sender.newest());
+    this.#generation = generation;
+    this.state = state;
+    this.#log = log;
+    this.raft = raft;
+    this.config = state.header.config;
+    this.clusterTime = new ClusterTime(state.header.clusterMs, turn.now.monoMs);
+    this.#appliedDurable = state.applied;
+    this.division = new Division(this);
     clock.observe(this.state.header.clock);
     this.pending = new PendingWrites(id, turn, (writes) => this.promotions.durable(writes));
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
     this.#reads = new Reads(this.raft);
-    this.#proposals = new Proposals(this);
+    this.proposals = new Proposals(this);
     this.writes = new Writes(this, (keys, run, isOpen) =>
       this.gates.wait(
         keys.flatMap((key) => this.pending.ofKey(key)),
@@ -141,7 +123,7 @@ export class Partition implements OfflineCore {
       activeGeneration: this.#generation,
       onComplete: (message) => {
         this.#snapshotInstalled = false;
-        this.raft.step(message);
+        this.raft.step(this.division.inPlaceOf(message, { log, generation: this.#receiver.stagedGeneration }));
         this.#drain();
         return this.#snapshotInstalled;
       },
@@ -151,8 +133,8 @@ export class Partition implements OfflineCore {
       if (this.state.header.context.has(held.write.op.dot)) this.pending.release(held.write.op.dot);
   }
 
-  get proposals(): Proposals {
-    return this.#proposals;
+  get slice(): Slice {
+    return { id: this.id, modulus: this.state.header.split.modulus || this.turn.slices.roots };
   }
 
   /** True if commands can be handed to a leader that is likely to commit them. */
@@ -175,7 +157,7 @@ export class Partition implements OfflineCore {
         return;
       }
       case 'forward':
-        this.#proposals.receive(from, message);
+        this.proposals.receive(from, message);
         return;
       case 'forwardRefused':
         this.writes.refused(message);
@@ -232,8 +214,9 @@ export class Partition implements OfflineCore {
     this.links.tick();
     this.#sender.tick();
     this.#receiver.tick();
+    this.division.step();
     if (this.isLeader) {
-      this.#proposals.expireIfDue();
+      this.proposals.expireIfDue();
       this.membership.reconcile();
     } else this.membership.takeOver();
     this.#compactIfDue();
@@ -241,7 +224,7 @@ export class Partition implements OfflineCore {
 
   get isAtWork(): boolean {
     const waiting = this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#sender.activeCount;
-    if (waiting > 0 || this.isBehind || this.#proposals.isWaiting) return true;
+    if (waiting > 0 || this.isBehind || this.proposals.isWaiting || this.division.isAtWork) return true;
     return this.#receiver.isClearing || this.links.exchange.isRunning || !this.state.isSettled;
   }
 
@@ -276,13 +259,15 @@ export class Partition implements OfflineCore {
     // 4. Consistent writes that clients wait for go to the leader, too.
     this.writes.send();
     // 5. The leader puts all of that into the log, in as few entries as it can.
-    this.#proposals.propose();
+    this.proposals.propose();
     // 6. All reads that want a quorum share one question to it.
     this.#reads.ask(this.leader !== null, this.turn.now.monoMs);
     // 7. What raft made of this is written and sent, and what is committed is applied.
     this.#drain();
     // 8. Other regions get what this one has applied.
     this.links.passOn();
+    // 9. Nodes that need the whole state get more of it, if there is time.
+    this.#sender.flush();
   }
 
   /** The state up to `applied` is durable. */
@@ -292,7 +277,8 @@ export class Partition implements OfflineCore {
 
   /** More is to be applied, or read, than one turn has time for. */
   get isBehind(): boolean {
-    return this.#committed.size > 0 || this.#reads.isBehind;
+    if (this.division.isDue) return this.division.canGoOn;
+    return !this.#committed.isEmpty || this.#reads.isBehind || this.#sender.isBehind;
   }
 
   /** What raft wants written and sent goes first: it takes little, and others wait for it. */
@@ -302,7 +288,8 @@ export class Partition implements OfflineCore {
         this.#carryOut(output);
       // Raft hands out more once what it has handed out is applied.
     } while (this.#applyCommitted());
-    this.#reads.serve(this.state.applied, this.turn.hasTime);
+    // The half that goes may have been written elsewhere since.
+    this.#reads.serve(this.state.applied - (this.division.isDue ? 1 : 0), this.turn.hasTime);
   }
 
   #carryOut(output: Output): void {
@@ -327,32 +314,26 @@ export class Partition implements OfflineCore {
       if (message.kind === 'snapshot') this.#sender.start(message.to, message.term);
       else this.turn.send(message.to, this.departure.signed(message));
     }
-    const last = output.committed.at(-1);
-    for (const entry of output.committed)
-      this.#committed.push({ entry, config: entry === last ? output.config : null });
-    if (last === undefined && output.config !== null) this.#setConfig(output.config);
+    this.#committed.add(output);
+    if (output.committed.length === 0 && output.config !== null) this.#setConfig(output.config);
     for (const { context, index } of output.readStates) this.#reads.answered(context, index);
   }
 
-  /** Applies committed entries, at least the first of the turn, as long as it has time. False: there was none, or some are left. */
+  /** False: there was no entry to apply, or some are left. */
   #applyCommitted(): boolean {
-    if (this.#committed.size === 0 || (this.turn.hasApplied && !this.turn.hasTime())) return false;
-    this.turn.hasApplied = true;
-    do {
-      const { entry, config } = this.#committed.peek() as { entry: Entry; config: ConfigState | null };
-      this.#committed.shift();
-      this.#apply(entry, config);
-    } while (this.#committed.size > 0 && this.turn.hasTime());
+    if (this.division.isDue || this.#committed.isEmpty) return false;
+    if (!this.#committed.apply((entry, config) => this.#apply(entry, config))) return false;
     this.raft.applied(logIndex(this.state.applied));
     this.readAhead.caughtUp(this.state.applied);
-    return this.#committed.size === 0;
+    return this.#committed.isEmpty;
   }
 
-  #apply(entry: Entry, config: ConfigState | null): void {
+  /** False: the next one has to wait for a split. */
+  #apply(entry: Entry, config: ConfigState | null): boolean {
     if (entry.kind === 'normal') {
       const decoded = decodeBatch(entry.data);
       const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
-      if (this.isLeader) this.#proposals.applied(entry.index, decoded.commands);
+      if (this.isLeader) this.proposals.applied(entry.index, decoded.commands);
       this.clock.observe(this.state.header.clock);
       // What an earlier leader wrote also sets back one that had counted on by itself.
       if (!this.isLeader || entry.term < this.currentTerm)
@@ -364,6 +345,7 @@ export class Partition implements OfflineCore {
       this.causality.applied();
     } else this.state.skip(entry.index, entry.term, config);
     if (config !== null) this.#setConfig(config);
+    return !this.division.isDue;
   }
 
   #settle(dot: Dot): void {
@@ -378,11 +360,11 @@ export class Partition implements OfflineCore {
     this.leader = leader;
     this.isLeader = isLeader;
     if (wasLeader && !isLeader) {
-      this.#proposals.resigned();
+      this.proposals.resigned();
       this.links.resigned();
     }
     if (!wasLeader && isLeader) {
-      this.#proposals.elected();
+      this.proposals.elected();
       this.links.elected();
     }
     this.#askLeader();
@@ -418,6 +400,7 @@ export class Partition implements OfflineCore {
 
   /** All that is here goes, but for term and vote. This object is of no use afterwards. */
   clear(): void {
+    this.division.restart();
     this.turn.saveState();
     this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.#receiver.stagedGeneration));
     this.#log.forget(this.raft.status());
@@ -434,13 +417,8 @@ export class Partition implements OfflineCore {
     this.#log.reset({ index: logIndex(snapshot.index), term: term(snapshot.term), config: snapshot.config });
     this.#receiver.switched();
     this.#snapshotInstalled = true;
-    const older = this.state;
-    this.state = new StateMachine(store, {
-      region: this.turn.options.region,
-      partition: this.id,
-      generation: this.#generation,
-      initial: { config: snapshot.config, applied: snapshot.index, term: snapshot.term },
-    });
+    const wasHere = this.isHere;
+    this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
     // In the same batch: a restart must not take the sender's feed for its own.
     this.turn.saveState();
@@ -448,14 +426,35 @@ export class Partition implements OfflineCore {
     // Or this node, elected next, would count on from where it was itself, and end no lease until it got here.
     this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
     this.#setConfig(snapshot.config);
+    // First: what is settled in this half may be open in the other one.
+    if (this.slice.modulus > this.turn.slices.of(this.id).modulus) this.#events.onMissedSplit(this, wasHere);
     for (const held of [...this.pending.all()])
       if (this.state.header.context.has(held.write.op.dot)) this.#settle(held.write.op.dot);
-    this.promotions.installed(older.header.context);
+    this.promotions.installed();
     this.writes.installed();
     this.links.positionsChanged();
     this.heldKeys.applied();
     this.causality.applied();
     this.#events.onInstalled(this);
+  }
+
+  /** The split that is due: from now on this partition has one half, and the other one can be opened. */
+  divide(): void {
+    if (this.isLeader) this.links.resigned();
+    this.division.finish();
+    this.#openState(this.state.header);
+    if (this.isLeader) this.links.elected();
+  }
+
+  #openState(initial: StateOptions['initial']): void {
+    const { store, options } = this.turn;
+    this.state = new StateMachine(store, {
+      region: options.region,
+      partition: this.id,
+      generation: this.#generation,
+      initial,
+    });
+    this.division.restart();
   }
 
   #pruneIfDue(): void {
@@ -480,16 +479,12 @@ export class Partition implements OfflineCore {
     return this.#log.entry(logIndex(index)).data;
   }
 
-  get snapshotsUnderWay(): number {
-    return this.#sender.activeCount;
-  }
-
-  get logBytes(): number {
-    return this.#log.bytes;
-  }
-
-  get readsWaiting(): number {
-    return this.#reads.waitingCount;
+  get counts(): { readonly snapshotsUnderWay: number; readonly logBytes: number; readonly readsWaiting: number } {
+    return {
+      snapshotsUnderWay: this.#sender.activeCount,
+      logBytes: this.#log.bytes,
+      readsWaiting: this.#reads.waitingCount,
+    };
   }
 
   /** Dots known to be settled. */

@@ -1,13 +1,17 @@
 import type { Latency, NodeId, PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
+import { Growth } from './admin/growth.ts';
+import { seenOfRoots } from './admin/seen-of-roots.ts';
+import { Hearsay } from './placement/hearsay.ts';
+import { Splits } from './placement/splits.ts';
 import { Conflicts } from './reads/conflicts.ts';
 import { isNothing } from './turn/effects.ts';
 import { noFeatures } from './turn/features.ts';
 import { KeyReads } from './reads/key-reads.ts';
 import { Lists } from './reads/lists.ts';
 import { Partition } from './partition.ts';
-import type { PeerMessage } from './turn/peer-message.ts';
+import { isOfGroup, type PeerMessage } from './turn/peer-message.ts';
 import type { StorageSource } from './ports/storage.ts';
 import { Leaders } from './placement/leaders.ts';
 import { placementWarnings, type PlacementWarning } from './placement/warnings.ts';
@@ -54,6 +58,9 @@ export class Replica {
   readonly #mover: Mover;
   readonly #leaders: Leaders;
   readonly #spread: Spread;
+  readonly #splits: Splits;
+  readonly #hearsay: Hearsay;
+  readonly #growth: Growth;
   #stampsAhead = 0;
   readonly #underWay: { readonly id: number; readonly sinceMs: number }[] = [];
   #flushes = 0;
@@ -84,6 +91,7 @@ export class Replica {
         this.#regions.applied();
         this.#admin.membersChanged();
       },
+      onMissedSplit: (partition: Partition, wasHere: boolean) => this.#splits.missed(partition, wasHere),
       onLetGo: ({ id }: Partition) => {
         this.#partitions[id]?.clear();
         this.#partitions[id] = open(id);
@@ -94,8 +102,25 @@ export class Replica {
       onTopology: () => this.#admin.topologyChanged(),
     };
     const open = (id: PartitionId): Partition => new Partition({ id, turn: this.#turn, clock: this.#clock, events });
-    this.#partitions = Array.from({ length: options.partitionCount }, (_, index) => open(index as PartitionId));
-    this.#places = new Places(this.#turn, this.#partitions, (partition) => this.#spread.moveAway(partition));
+    this.#partitions = Array.from({ length: this.#turn.slices.count }, (_, index) => open(index as PartitionId));
+    this.#places = new Places(this.#turn, this.#partitions, {
+      onAway: (partition) => this.#spread.moveAway(partition),
+      onHeardOf: (slice) => this.#splits.heardOf(slice),
+      onLed: (groups) => this.#hearsay.spread(groups),
+    });
+    this.#hearsay = new Hearsay(this.#turn, this.#places, () => this.#admin.topologyChanged());
+    const placed = { partitions: this.#partitions, places: this.#places };
+    this.#splits = new Splits(this.#turn, {
+      ...placed,
+      open,
+      onDue: () => this.#spread.beforeSplit(),
+      onSplit: (half, whole) => {
+        this.#regions.adopt(half);
+        this.#regions.applied();
+        this.#admin.membersChanged();
+        this.#spread.split(half.id, whole);
+      },
+    });
     this.#mover = new Mover(this.#turn, this.#partitions, this.#places);
     this.#leaders = new Leaders(this.#turn, this.#partitions, this.#places);
     this.#transactions = new Transactions(this.#partitions, {
@@ -108,7 +133,8 @@ export class Replica {
     this.#conflicts = new Conflicts(this.#partitions);
     this.#lists = new Lists(this.#turn, this.#partitions);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
-    this.#regions = new RegionDirectory(this.#turn, this.#partitions, this.#places);
+    this.#growth = new Growth(this.#turn, { ...placed, admin: this.#admin });
+    this.#regions = new RegionDirectory(this.#turn, placed, (from, count) => this.#growth.heardOf(from, count));
     this.#requests = new Requests(this.#turn, {
       partitions: this.#partitions,
       transactions: this.#transactions,
@@ -119,6 +145,7 @@ export class Replica {
       conflicts: this.#conflicts,
       admin: this.#admin,
       regions: this.#regions,
+      growth: this.#growth,
     });
     this.#spread = new Spread(this.#turn, {
       partitions: this.#partitions,
@@ -157,6 +184,7 @@ export class Replica {
     this.#turn.now = now;
     if (message.kind === 'clockAsk') return this.#turn.clocks.asked(from, message.sentMs);
     if (message.kind === 'clock') return this.#turn.clocks.told(from, message);
+    if (message.kind === 'gossip') return this.#hearsay.receive(from, message.message);
     if (message.kind === 'peerState') {
       if (message.storageFull) this.#turn.peersFull.add(from);
       else this.#turn.peersFull.delete(from);
@@ -167,8 +195,10 @@ export class Replica {
       return;
     }
     if (this.#spread.shares.receive(from, message)) return;
-    const partition = this.#partitions[message.partition];
-    if (partition === undefined || !this.#places.isFor(partition.id, from, message)) return;
+    const { slices } = this.#turn;
+    const partition = this.#partitions[isOfGroup(message) ? message.partition : (slices.idOf(message.partition) ?? -1)];
+    if (partition === undefined || !slices.has(partition.id) || !this.#places.isFor(partition.id, from, message))
+      return;
     if (!this.#keyReads.receive(partition, from, message)) partition.receive(from, message);
   }
 
@@ -221,7 +251,14 @@ export class Replica {
 
   /** What this node has applied, for the sessions of its clients. */
   seen(): Seen {
-    return this.#regions.seen();
+    const seen = this.#regions.seen();
+    if (!this.#turn.slices.isSplit) return seen;
+    return seenOfRoots(seen, {
+      turn: this.#turn,
+      partitions: this.#partitions,
+      places: this.#places,
+      quorumless: this.#quorumless,
+    });
   }
 
   regions(): RegionStatus[] {
@@ -251,7 +288,7 @@ export class Replica {
     if (this.#requests.openCount + this.#spread.openCount > 0 || this.#underWay.length > 0 || this.#turn.hasDeadlines)
       return 0;
     if (this.#turn.store.deferredCount > 0 || this.#turn.storageFull) return 0;
-    let ticks = Number.POSITIVE_INFINITY;
+    let ticks = this.#hearsay.restTicks();
     for (const partition of this.#partitions)
       if (!this.#places.isAtRest(partition)) ticks = Math.min(ticks, partition.restTicks());
     return ticks;
@@ -268,13 +305,18 @@ export class Replica {
       oldest !== undefined &&
       now.monoMs - Math.max(oldest.sinceMs, this.#lastDurableMs) > this.#turn.options.timing.storageStallMs;
     for (const partition of this.#partitions) {
+      // The half that it will be is being put together in its place.
+      if (!this.#turn.slices.has(partition.id)) continue;
       partition.setStorageHealthy(!isStalled || this.#turn.storageFull);
       partition.tick(count);
     }
     this.#turn.clocks.tick();
     this.#turn.runDeadlines();
     this.#admin.tick();
+    this.#hearsay.tick(this.#admin.members);
     this.#mover.tick(this.#admin.members);
+    this.#growth.tick();
+    this.#splits.tick();
     this.#places.tick();
     this.#leaders.tick();
     this.#regions.tick();
@@ -326,11 +368,13 @@ export class Replica {
     this.#turn.hasTime = hasTime;
     const { store } = this.#turn;
     this.#turn.hasApplied = false;
+    this.#turn.hasSentState = false;
     this.#spread.flush();
-    this.#quorumless.flush();
+    if (this.#quorumless.flush() && this.#turn.slices.isSplit) this.#regions.applied();
     this.#transactions.begin();
     for (const partition of rotated(this.#partitions, ++this.#flushes)) partition.flush();
     for (const { id } of this.#transactions.passOn()) this.#partitions[id]?.flush();
+    this.#splits.flush();
     this.#lists.flush();
     this.#watches.flush();
     if (store.deferredCount > 0 && (store.deferredBytes > saveBytes || now.monoMs - this.#lastSaveMs >= saveEveryMs))
@@ -387,6 +431,7 @@ export class Replica {
       clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
       storage_full: this.#turn.storageFull ? 1 : 0,
       peers_connected: this.#turn.connected.size,
+      members_dead: this.#turn.dead?.size ?? 0,
       partitions_elsewhere: this.#places.awayCount,
       snapshot_sent_bytes_total: this.#turn.snapshotBytesSent,
       elections_won_total: this.#turn.electionsWon,

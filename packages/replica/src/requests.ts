@@ -1,7 +1,6 @@
-import { assertPresent, NumberTable, partitionId, type PartitionId } from '@skerry/base';
+import { assertPresent, NumberTable, type PartitionId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 import {
-  partitionOf,
   ticketText,
   type Answer,
   type ClientRequest,
@@ -10,9 +9,11 @@ import {
   type WriteOperation,
 } from '@skerry/api';
 import type { Admin } from './admin/admin.ts';
+import type { Growth } from './admin/growth.ts';
 import type { RegionDirectory } from './admin/region-directory.ts';
 import type { Quorumless } from './offline/quorumless.ts';
 import type { Partition } from './partition.ts';
+import { withOrder } from './placement/families.ts';
 import { scopeOf } from './placement/scope.ts';
 import type { Conflicts } from './reads/conflicts.ts';
 import type { KeyReads } from './reads/key-reads.ts';
@@ -37,7 +38,25 @@ interface OpenRequest {
   readonly asker: Asker | null;
   readonly request: ClientRequest;
   readonly sinceMs: number;
+  /** Of one partition alone, and another node's or a family's to ask again. */
+  readonly isShare: boolean;
 }
+
+/** A request that has no answer yet. */
+export interface OpenCall {
+  readonly handle: RequestHandle;
+  readonly request: ClientRequest;
+  readonly sinceMs: number;
+}
+
+interface Circumstances {
+  /** The partition that is to serve it, where several of a family do; else that of its key. */
+  readonly at?: PartitionId | undefined;
+  /** It was let in before, here or at the node whose errand it is: no limit turns it away. */
+  readonly isTaken: boolean;
+}
+
+const asUsual: Circumstances = { isTaken: false };
 
 /** Who serves what is asked. */
 export interface RequestParts {
@@ -50,6 +69,7 @@ export interface RequestParts {
   readonly conflicts: Conflicts;
   readonly admin: Admin;
   readonly regions: RegionDirectory;
+  readonly growth: Growth;
 }
 
 /** What clients ask of this node: each request goes to the part that serves it, and is open until it is answered or cancelled. */
@@ -60,6 +80,7 @@ export class Requests {
   readonly #open: NumberTable<OpenRequest> = new NumberTable();
   /** That which is being started. */
   #started: ClientRequest | null = null;
+  #at: PartitionId | undefined;
   #count = 0;
   readonly #errorCounts: Map<ReplicaErrorCode, number> = new Map();
 
@@ -81,14 +102,15 @@ export class Requests {
   }
 
   /** A client asks; exactly one answer comes out of a later flush, except for a watch, which gets many. */
-  request(handle: RequestHandle, request: ClientRequest): void {
+  request(handle: RequestHandle, request: ClientRequest, { at, isTaken }: Circumstances = asUsual): void {
     const { options } = this.#turn;
     const { operation } = request;
     this.#count++;
     this.#started = request;
+    this.#at = at;
     const refusal = refusalOf(operation, options.limits) ?? this.#parts.transactions.refusalOf(request);
     if (refusal !== null) return this.#refuse(handle, refusal.code, refusal.detail);
-    if (this.#open.size >= options.limits.requestsOpenMax)
+    if (!isTaken && this.#open.size >= options.limits.requestsOpenMax)
       return this.#refuse(handle, 'OVERLOADED', 'limits.requestsOpenMax requests are open at this node');
     switch (operation.kind) {
       case 'set':
@@ -115,11 +137,11 @@ export class Requests {
         const ticket = ownTicket(operation.ticket, options.region, options.partitionCount);
         if (ticket === null) return this.#refuse(handle, 'TICKET_UNKNOWN', 'not a ticket of this region');
         const asker = this.#asker(handle, (end) => writeAnswer('resolve', () => operation.ticket, end));
-        this.#parts.transactions.resolve(ticket.id, partitionId(ticket.partition), asker, request.timeoutMs);
+        this.#parts.transactions.resolve(ticket.id, this.#serving().id, asker, request.timeoutMs);
         return;
       }
       case 'renewLeases': {
-        const { writes } = this.#partition(partitionOf(operation.key, options.partitionCount));
+        const { writes } = this.#servingKey(operation.key);
         writes.renewals.renew(operation.leases, request.timeoutMs, this.#ask(handle));
         return;
       }
@@ -137,6 +159,11 @@ export class Requests {
       case 'addRegion':
       case 'evictRegion': {
         const refused = this.#parts.regions.request(operation, request.timeoutMs, this.#ask(handle));
+        if (refused !== null) this.#refuse(handle, refused.code, refused.detail);
+        return;
+      }
+      case 'splitPartitions': {
+        const refused = this.#parts.growth.request(operation.count, request.timeoutMs, this.#ask(handle));
         if (refused !== null) this.#refuse(handle, refused.code, refused.detail);
         return;
       }
@@ -159,15 +186,14 @@ export class Requests {
     this.#open.delete(handle);
   }
 
-  /** Those that wait for something of this partition, which is here no more: they are not open any longer. */
-  takeOpen(
-    partition: PartitionId,
-  ): { readonly handle: RequestHandle; readonly request: ClientRequest; readonly sinceMs: number }[] {
-    return this.#open.entries().flatMap(([handle, { open, asker, request, sinceMs }]) => {
+  /** Those that wait for something of this partition, which is here no more; null: of any. They are not open any longer. */
+  takeOpen(partition: PartitionId | null): OpenCall[] {
+    return this.#open.entries().flatMap(([handle, { open, asker, request, sinceMs, isShare }]) => {
       // Its answer is on its way.
       if (!open || asker?.open === false) return [];
-      const scope = scopeOf(request.operation, this.#turn.options);
-      if (scope !== 'all' && !scope.includes(partition)) return [];
+      if (isShare) return [];
+      const scope = scopeOf(request.operation, this.#turn);
+      if (scope !== 'all' && !scope.some((id) => partition === null || id === partition)) return [];
       this.cancel(handle);
       return [{ handle, request, sinceMs }];
     });
@@ -181,7 +207,7 @@ export class Requests {
   #write(handle: RequestHandle, operation: WriteOperation, id: WriteId, timeoutMs: number | null): void {
     const { options } = this.#turn;
     const keys = keysOf(operation);
-    const partition = this.#partitionOf(assertPresent(keys[0], 'a write names a key'));
+    const partition = this.#servingKey(assertPresent(keys[0], 'a write names a key'));
     if (operation.kind === 'update' && !partition.links.agreements.has(operation.change.type))
       return this.#refuse(handle, 'UPGRADE_FIRST', `no ${operation.change.type} before every node can read it`);
     if (
@@ -199,7 +225,8 @@ export class Requests {
     if (tooLarge !== null) return this.#refuse(handle, tooLarge.code, tooLarge.detail);
     const command = toCommand(operation, id);
     if (command === null) return this.#refuse(handle, 'BAD_REQUEST', 'not a context');
-    const ticket = (): string => ticketText({ region: options.region, partition: partition.id, ...id });
+    const ticket = (): string =>
+      ticketText({ region: options.region, partition: partition.id % options.partitionCount, ...id });
     const valueAt = (key: string): Value | null => read(key)?.value ?? null;
     const asker = this.#asker(handle, (end) =>
       withLimit(writeAnswer(operation.kind, ticket, end), operation, {
@@ -218,7 +245,7 @@ export class Requests {
     operation: Extract<ClientRequest['operation'], { kind: 'get' | 'read' }>,
     request: ClientRequest,
   ): void {
-    const partition = this.#partitionOf(operation.key);
+    const partition = this.#servingKey(operation.key);
     const answer = this.#parts.keyReads.atOnce(partition, operation, request);
     if (answer !== null) this.#turn.answer(handle, answer);
     else this.#parts.keyReads.read(partition, operation, { asking: this.#ask(handle), ...request });
@@ -228,11 +255,21 @@ export class Requests {
     const { region, partitionCount } = this.#turn.options;
     const parsed = ownReceipt(text, region, partitionCount);
     if (parsed === null) return this.#refuse(handle, 'RECEIPT_UNKNOWN', 'not a receipt of this region');
-    tellReceipt(this.#partition(parsed.partition), parsed, { wait, timeoutMs, asking: this.#ask(handle) });
+    tellReceipt(this.#serving(), parsed, { wait, timeoutMs, asking: this.#ask(handle) });
   }
 
   #partitionOf(key: string): Partition {
-    return this.#partition(partitionOf(key, this.#turn.options.partitionCount));
+    return this.#partition(this.#turn.slices.partitionOf(key));
+  }
+
+  #servingKey(key: string): Partition {
+    return this.#at === undefined ? this.#partitionOf(key) : this.#partition(this.#at);
+  }
+
+  /** Of a ticket or a receipt. */
+  #serving(): Partition {
+    const scope = scopeOf(assertPresent(this.#started, 'a request is being started').operation, this.#turn);
+    return this.#partition(this.#at ?? (scope[0] as PartitionId));
   }
 
   #partition(index: number): Partition {
@@ -240,14 +277,17 @@ export class Requests {
   }
 
   #asker(handle: RequestHandle, toAnswer: (end: WriteEnd) => Answer): Asker {
-    const asker: Asker = { open: true, tell: (end) => this.#turn.answer(handle, toAnswer(end)) };
+    const isErrand = this.#at !== undefined && this.#turn.slices.familyOf(this.#at).length > 1;
+    const tell = (end: WriteEnd): void =>
+      this.#turn.answer(handle, isErrand && end.kind === 'leaseOrder' ? withOrder(toAnswer(end), end) : toAnswer(end));
+    const asker: Asker = { open: true, tell };
     this.#open.set(handle, this.#opened(asker));
     return asker;
   }
 
   #opened(asker: Asker | null): OpenRequest {
     const request = assertPresent(this.#started, 'a request is being started');
-    return { open: true, asker, request, sinceMs: this.#turn.now.monoMs };
+    return { open: true, asker, request, sinceMs: this.#turn.now.monoMs, isShare: this.#at !== undefined };
   }
 
   /** An open request: it is answered the first time, unless the asker is gone by then. */

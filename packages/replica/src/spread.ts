@@ -1,6 +1,7 @@
 import type { PartitionId } from '@skerry/base';
-import { partitionOf, type ClientRequest, type ReplicaErrorCode } from '@skerry/api';
+import type { ClientRequest, ReplicaErrorCode } from '@skerry/api';
 import { Elsewhere, orderMsMax } from './placement/elsewhere.ts';
+import { Families, isErrand } from './placement/families.ts';
 import { JoinedWatch } from './placement/joined-watch.ts';
 import type { Places } from './placement/places.ts';
 import { consistentKeysOf, scopeOf } from './placement/scope.ts';
@@ -10,13 +11,15 @@ import { Shares, type SeenPartition, type Share, type ShareServer } from './plac
 import type { Partition } from './partition.ts';
 import { Conflicts } from './reads/conflicts.ts';
 import { Lists } from './reads/lists.ts';
-import { parseCursor, type Watches } from './reads/watches.ts';
-import type { Requests } from './requests.ts';
+import { parseCursor } from './reads/cursors.ts';
+import type { Watches } from './reads/watches.ts';
+import type { OpenCall, Requests } from './requests.ts';
 import { ownReceipt } from './state/names.ts';
 import type { Asking } from './turn/asking.ts';
 import type { RequestHandle } from './turn/replica-api.ts';
 import type { Turn } from './turn/turn.ts';
 import { errorAnswer } from './writes/answers.ts';
+import { rankOf, shown } from './state/slice.ts';
 
 const lookAgainMs = 10;
 
@@ -51,8 +54,9 @@ export class Spread implements ShareServer {
   readonly #parts: SpreadParts;
   readonly #elsewhere: Elsewhere;
   readonly #shownHere: ShownHere;
+  readonly #families: Families;
   /** Clients' requests that other nodes serve, in whole or in part. */
-  readonly #open: Map<RequestHandle, { isOpen: boolean }> = new Map();
+  readonly #open: Map<RequestHandle, { isOpen: boolean; readonly call: OpenCall | null }> = new Map();
   readonly #joined: Map<RequestHandle, JoinedWatch> = new Map();
   /** Lists of some partitions, by their numbers, and who waits for them. */
   readonly #lists: Map<string, { readonly lists: Lists; askings: Asking[] }> = new Map();
@@ -64,12 +68,18 @@ export class Spread implements ShareServer {
     const seen = (partition: PartitionId): SeenPartition['positions'] =>
       parts.seen([partition]).flatMap(({ positions }) => positions);
     this.#shownHere = new ShownHere(turn, parts.partitions, parts.places);
+    this.#families = new Families(turn, ({ partition, request }, asking) =>
+      this.#ask(request, [partition], { asking, mayBeDone: request.id?.retry === true }),
+    );
     this.#elsewhere = new Elsewhere(turn, {
       places: parts.places,
       shares: this.shares,
       withoutHolders: new WithoutHolders(turn, parts.partitions, this.shares),
       seen,
-      keptOf: (id, key) => (parts.partitions[id]?.pending.ofKey(key) ?? []).map(({ write }) => write.op.dot),
+      keptOf: (id, key) =>
+        (parts.partitions[id]?.pending.ofKey(key) ?? []).map(({ write }) =>
+          shown.dot(write.op.dot, rankOf(turn.slices.of(id), turn.slices.roots)),
+        ),
     });
   }
 
@@ -82,30 +92,36 @@ export class Spread implements ShareServer {
     return this.shares.isBehind || [...this.#lists.values()].some(({ lists }) => lists.isBehind);
   }
 
-  request(handle: RequestHandle, request: ClientRequest): void {
+  /** `isAgain`: it was let in before, and may have been carried out. */
+  request(handle: RequestHandle, request: ClientRequest, isAgain = false): void {
     const { places, requests } = this.#parts;
-    const partitions = places.awayCount === 0 ? [] : this.#partitionsOf(request.operation);
-    if (!partitions.some((id) => places.isAway(id))) return requests.request(handle, request);
-    const { limits, region, partitionCount } = this.#turn.options;
+    const { slices, options } = this.#turn;
+    if (places.awayCount === 0 && !slices.isSplit && !isAgain) return requests.request(handle, request);
     const { operation } = request;
+    const scope = scopeOf(operation, this.#turn);
+    const partitions = scope === 'all' ? slices.all() : scope;
+    const family = this.#families.concerned(request, partitions);
+    const isAllHere =
+      scope === 'all'
+        ? this.#parts.partitions.every(({ id }) => !places.isAway(id))
+        : !scope.some((id) => places.isAway(id));
+    if (family === null && isAllHere) return requests.request(handle, request, { isTaken: isAgain });
+    const { limits, region } = options;
     const refuse = (code: ReplicaErrorCode, detail: string): void =>
       this.#turn.answer(handle, errorAnswer(code, detail));
     if (operation.kind !== 'watch') {
-      if (this.#open.size >= limits.requestsOpenMax)
+      if (!isAgain && this.#open.size >= limits.requestsOpenMax)
         return refuse('OVERLOADED', 'limits.requestsOpenMax requests are open at this node');
-      if (this.#isKept(operation)) return requests.request(handle, request);
-      const asking = this.#asking(handle);
-      this.#elsewhere.ask(request, partitions, this.#shownHere.before(request, asking), (run) => {
-        const wait = { run, isOpen: asking.isOpen };
-        if (operation.kind === 'list' && !operation.consistent) this.#whenHandedOn(operation.prefix, partitions, wait);
-        else this.#whenPromoted(operation, partitions, wait);
-      });
+      const call = { handle, request, sinceMs: this.#turn.now.monoMs };
+      const asking = this.#shownHere.before(request, this.#asking(handle, call));
+      if (family === null) this.#ask(request, partitions, { asking, mayBeDone: isAgain });
+      else this.#families.ask(request, family, asking);
       return;
     }
     if (this.#joined.size >= limits.watchersMax)
       return refuse('OVERLOADED', 'limits.watchersMax watches are open at this node');
     const { cursor } = operation;
-    if (cursor !== null && cursor !== '' && parseCursor(cursor, region, partitionCount) === null)
+    if (cursor !== null && cursor !== '' && parseCursor(cursor, region, slices) === null)
       return refuse('CURSOR_INVALID', 'not a cursor of this store');
     const parts = { turn: this.#turn, elsewhere: this.#elsewhere, shares: this.shares };
     this.#joined.set(
@@ -114,9 +130,25 @@ export class Spread implements ShareServer {
     );
   }
 
+  #ask(
+    request: ClientRequest,
+    partitions: readonly PartitionId[],
+    { asking, mayBeDone }: { readonly asking: Asking; readonly mayBeDone: boolean },
+  ): void {
+    const { operation } = request;
+    if (this.#isKept(operation, partitions))
+      return asking.answer({ kind: 'receipt', state: 'accepted', version: null, timeout: false });
+    const whenReady = (run: () => void): void => {
+      const wait = { run, isOpen: asking.isOpen };
+      if (operation.kind === 'list' && !operation.consistent) this.#whenHandedOn(operation.prefix, partitions, wait);
+      else this.#whenPromoted(operation, partitions, wait);
+    };
+    this.#elsewhere.ask(request, partitions, asking, { whenReady, mayBeDone });
+  }
+
   /** See `Whereabouts`. */
   look(key: string, asking: Asking): void {
-    const partitions = [partitionOf(key, this.#turn.options.partitionCount)];
+    const partitions = [this.#turn.slices.partitionOf(key)];
     this.#elsewhere.ask({ operation: { kind: 'get', key, consistent: true }, timeoutMs: null }, partitions, asking);
   }
 
@@ -155,18 +187,48 @@ export class Spread implements ShareServer {
   moveAway(partition: PartitionId): void {
     this.shares.partitionGone(partition);
     this.#shownHere.partitionGone(partition);
-    const { monoMs } = this.#turn.now;
-    for (const { handle, request, sinceMs } of this.#parts.requests.takeOpen(partition)) {
-      const { id, timeoutMs } = request;
-      const leftMs = timeoutMs === null ? null : Math.max(0, timeoutMs - (monoMs - sinceMs));
-      this.request(handle, {
-        ...request,
-        timeoutMs: leftMs,
-        ...(id === undefined ? {} : { id: { ...id, retry: true } }),
-      });
-    }
+    this.#askAgain(this.#parts.requests.takeOpen(partition));
     for (const { handle, operation } of this.#parts.watches.takeOf(partition))
       this.request(handle, { operation, timeoutMs: null });
+  }
+
+  /** A partition of this node is about to split: whoever waits hears first all that the whole has to say. */
+  beforeSplit(): void {
+    this.#parts.watches.tellAll();
+    for (const { handle, answer } of this.shares.passOn()) this.#turn.answer(handle, answer);
+  }
+
+  /** `half` has come of `whole`. All that is open is asked anew, of the partitions that have its keys now. */
+  split(half: PartitionId, whole: PartitionId): void {
+    const { requests, watches, partitions } = this.#parts;
+    this.#elsewhere.inherit(half, whole);
+    const calls = [...this.#open.values()].flatMap(({ call }) => call ?? []);
+    for (const { handle } of calls) this.cancel(handle);
+    const joined = Array.from(this.#joined, ([handle, watch]) => ({ handle, operation: watch.take() }));
+    this.#joined.clear();
+    this.shares.partitionGone(null);
+    calls.push(...requests.takeOpen(null));
+    for (const { writes } of partitions) writes.dropUnwanted();
+    // In the order in which they came: a client may have sent two writes of one key without waiting.
+    this.#askAgain(calls.sort((a, b) => a.sinceMs - b.sinceMs || a.handle - b.handle));
+    for (const { handle, operation } of [...joined, ...watches.takeOf(null)])
+      if (operation !== null) this.request(handle, { operation, timeoutMs: null });
+  }
+
+  #askAgain(calls: readonly OpenCall[]): void {
+    for (const { handle, request, sinceMs } of calls) {
+      const { id, timeoutMs } = request;
+      const leftMs = timeoutMs === null ? null : Math.max(0, timeoutMs - (this.#turn.now.monoMs - sinceMs));
+      this.request(
+        handle,
+        {
+          ...request,
+          timeoutMs: leftMs,
+          ...(id === undefined ? {} : { id: { ...id, retry: true } }),
+        },
+        true,
+      );
+    }
   }
 
   serve(
@@ -178,7 +240,7 @@ export class Spread implements ShareServer {
     const { operation, timeoutMs } = request;
     switch (operation.kind) {
       case 'list':
-        this.#list(partitions, { operation, timeoutMs, asking: this.#asking(handle) });
+        this.#list(partitions, { operation, timeoutMs, asking: this.#asking(handle, null) });
         break;
       case 'conflicts':
         this.#turn.answer(handle, new Conflicts(this.#here(partitions)).page(operation));
@@ -188,7 +250,10 @@ export class Spread implements ShareServer {
           this.#turn.answer(handle, errorAnswer('CURSOR_INVALID', 'not a cursor of this store'));
         break;
       default:
-        requests.request(handle, request);
+        requests.request(handle, request, {
+          at: partitions[0],
+          isTaken: this.#turn.slices.isSplit && isErrand(request),
+        });
     }
     return true;
   }
@@ -202,11 +267,11 @@ export class Spread implements ShareServer {
   }
 
   /** A receipt of a write that this node has and holders may not have yet. */
-  #isKept(operation: ClientRequest['operation']): boolean {
-    if (operation.kind !== 'receipt' || operation.wait) return false;
+  #isKept(operation: ClientRequest['operation'], [id = -1]: readonly number[]): boolean {
+    if (operation.kind !== 'receipt' || operation.wait || !this.#parts.places.isAway(id as PartitionId)) return false;
     const { region, partitionCount } = this.#turn.options;
     const named = ownReceipt(operation.receipt, region, partitionCount);
-    return named !== null && this.#parts.partitions[named.partition]?.pending.find(named.dot) != null;
+    return named !== null && this.#parts.partitions[id]?.pending.find(named.dot) != null;
   }
 
   /** Whoever serves a consistent call first has promoted what it keeps for the keys (DESIGN section 3), also for holders elsewhere. */
@@ -216,9 +281,8 @@ export class Spread implements ShareServer {
     { run, isOpen }: Wait,
   ): void {
     const keys = consistentKeysOf(operation);
-    const { partitionCount } = this.#turn.options;
-    const places =
-      typeof keys === 'string' ? partitions : [...new Set(keys.map((key) => partitionOf(key, partitionCount)))];
+    const { slices } = this.#turn;
+    const places = typeof keys === 'string' ? partitions : [...new Set(keys.map((key) => slices.partitionOf(key)))];
     const next = (at: number): void => {
       const partition = this.#parts.partitions[places[at] ?? -1];
       if (partition === undefined) return run();
@@ -245,11 +309,6 @@ export class Spread implements ShareServer {
     look();
   }
 
-  #partitionsOf(operation: ClientRequest['operation']): readonly PartitionId[] {
-    const scope = scopeOf(operation, this.#turn.options);
-    return scope === 'all' ? this.#parts.partitions.map(({ id }) => id) : scope;
-  }
-
   #here(partitions: readonly PartitionId[]): Partition[] {
     return this.#parts.partitions.filter(({ id }) => partitions.includes(id));
   }
@@ -263,8 +322,9 @@ export class Spread implements ShareServer {
     some.lists.read(operation, timeoutMs, asking);
   }
 
-  #asking(handle: RequestHandle): Asking {
-    const open = { isOpen: true };
+  /** `call` null: a share of another node's. */
+  #asking(handle: RequestHandle, call: OpenCall | null): Asking {
+    const open = { isOpen: true, call };
     this.#open.set(handle, open);
     return {
       isOpen: () => open.isOpen,

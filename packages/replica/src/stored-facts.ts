@@ -1,13 +1,15 @@
 import { partitionId, type NodeId, type RegionId, type ReplicaId } from '@skerry/base';
 import { raftKeys, stateKeys } from './store/keys.ts';
-import { logStart } from './partition.ts';
+import { logStart } from './group/open-group.ts';
 import type { StorageReader } from './ports/storage.ts';
 import { isPlacedElsewhere } from './state/placement.ts';
 import { decodeHeader, type StateHeader } from './state/header.ts';
+import { storedRoots } from './turn/slices.ts';
+import { splitFeature } from './state/features.ts';
 
 /** What the records of a replica say of how it was set up. */
 export interface StoredFacts {
-  /** 0: there is no applied state yet. */
+  /** Those that its region began with; 0: there is no applied state yet. */
   readonly partitionCount: number;
   /** null: it was never taken into a group under a name, or wrote nothing of which the region is named. */
   readonly node: NodeId | null;
@@ -23,22 +25,32 @@ export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredF
   const headers: StateHeader[] = [];
   for (let header = headerOf(storage, 0); header !== null; header = headerOf(storage, headers.length))
     headers.push(header);
+  const roots = storedRoots(storage) ?? headers.length;
   const [first] = headers;
   const [node = null] = [...(first?.admitted ?? [])].find(([, incarnation]) => incarnation === replica) ?? [];
   return {
-    partitionCount: headers.length,
+    partitionCount: roots,
     node,
     region: first?.origins.get(first.origin)?.region ?? null,
     isWhole:
       headers.length > 0 &&
       headers.every(
-        ({ applied }, partition) => applied > 0 || (node !== null && isPlacedElsewhere(storage, partition, node)),
+        ({ applied }, partition) =>
+          applied > 0 || partition >= roots || (node !== null && isPlacedElsewhere(storage, partition, node)),
       ),
     isEmpty:
       headers.every(({ applied }) => applied <= logStart.index) &&
       !hasRecords(storage, 'l') &&
       !hasRecords(storage, 'w'),
   };
+}
+
+/** True if builds that cannot split would fail on these records. */
+export function hasSplit(storage: StorageReader): boolean {
+  for (let partition = 0; ; partition++) {
+    const header = headerOf(storage, partition);
+    if (header === null || header.features.has(splitFeature)) return header !== null;
+  }
 }
 
 function headerOf(storage: StorageReader, number: number): StateHeader | null {

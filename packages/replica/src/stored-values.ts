@@ -2,7 +2,7 @@ import { partitionId } from '@skerry/base';
 import type { ConflictEntry, ListEntry } from '@skerry/api';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import type { StorageReader } from './ports/storage.ts';
-import { decodeHeader } from './state/header.ts';
+import { decodeHeader, ownerOf } from './state/header.ts';
 import { decodeKeyRecord } from './state/key-record.ts';
 import { conflictEntry, decodeConflict } from './state/ledger.ts';
 import { split, viewOf } from './state/view.ts';
@@ -14,6 +14,10 @@ export interface StoredPartition {
   /** The last log entry that is in it. */
   readonly applied: number;
   readonly keys: StateKeys;
+  /** It has the keys whose hash, modulo this, is its number; 0: it never began to split. */
+  readonly modulus: number;
+  /** False: a split has taken the key away, and its record is still to be deleted. */
+  readonly owns: (key: string) => boolean;
 }
 
 /** Headers of all partitions are written together: there are as many as partitions, or none. */
@@ -24,7 +28,14 @@ export function storedPartitions(view: StorageReader): StoredPartition[] {
     const keys = stateKeys(partition, view.get(raftKeys(partition).generation)?.[0] ?? 0);
     const header = view.get(keys.header);
     if (header === undefined) return found;
-    found.push({ partition, applied: decodeHeader(header).applied, keys });
+    const decoded = decodeHeader(header);
+    found.push({
+      partition,
+      applied: decoded.applied,
+      keys,
+      modulus: decoded.split.modulus,
+      owns: ownerOf(partition, decoded),
+    });
   }
 }
 
@@ -34,7 +45,7 @@ export type StoredEntry = ListEntry & { readonly lease: string | null };
 /** In key order. Read it through before the view is closed. */
 export function* storedEntries(
   view: StorageReader,
-  { keys }: StoredPartition,
+  { keys, owns }: StoredPartition,
   prefix: string,
 ): Generator<StoredEntry, void, undefined> {
   const end = prefixEnd(prefix);
@@ -42,8 +53,8 @@ export function* storedEntries(
   for (const { key: storageKey, value: record } of view.scan(range)) {
     const { value, lease } = decodeKeyRecord(record);
     const shown = viewOf(value);
-    if (shown === null) continue;
     const key = storageKey.slice(keys.userFrom.length);
+    if (shown === null || !owns(key)) continue;
     yield { key, version: stampToText(valueStamp(value)), ...split(shown), lease };
   }
 }

@@ -118,7 +118,9 @@ function overrides<Defaults extends { readonly [Name in keyof Defaults]: number 
     default: value,
     reloads: fixed !== 'all' && !fixed.includes(part as keyof Defaults),
   }));
-  const shape = Object.fromEntries(parts.map((part) => [part.name, z.int().min(1).default(part.default)]));
+  const shape = Object.fromEntries(
+    parts.map((part) => [part.name, z.int().min(Math.min(1, part.default)).default(part.default)]),
+  );
   const schema = z.strictObject(shape).prefault({});
   return { kind: 'overrides', schema, description, default: null, reloads: false, parts };
 }
@@ -152,7 +154,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'number',
     z.int().min(1).max(1_024),
     1,
-    'Slices of the key space, each a Raft group. Fixed when the cluster is made, equal everywhere.',
+    'Slices of the key space, each a Raft group. The number that the cluster is made with, equal everywhere; skerry partitions split makes more.',
   ),
   replication: optional(
     'number',
@@ -276,7 +278,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   timing: overrides(defaultTiming, 'Timing of the replica, by field name.', 'all'),
   limits: overrides(
     { ...defaultLimits, ...limitsWithoutEffect },
-    'Limits of the replica, by field name. runsBytesMax is taken, and has no effect.',
+    'Limits of the replica, by field name. runsBytesMax is taken, and has no effect; splitAbove… 0: partitions split by command alone.',
     ['keyBytesMax', 'valueBytesMax', 'batchBytesMax', 'uncommittedBytesMax', 'runsBytesMax'],
   ),
   clientLimits: overrides(defaultClientLimits, 'Limits of client connections, by field name.', [

@@ -4,6 +4,7 @@ import { MemberFaults } from './member-faults.ts';
 import { calmLeftMs, type FaultKind } from './plan.ts';
 import { holdersIn } from './placement.ts';
 import type { World } from './world.ts';
+import { partitionCountIn } from './splits.ts';
 
 const failureNames = {
   torn: 'write torn',
@@ -172,8 +173,10 @@ export class Faults {
 
   /** The others of the region go on with what needs no quorum, and keep it for the holders. */
   #takeHoldersAway(forMs: number): void {
-    const { plan, members, machines, sometimes } = this.#world;
-    const partition = randomInt(this.#random, 1, plan.partitionCount - 1);
+    const { members, machines, sometimes } = this.#world;
+    const count = partitionCountIn(this.#world);
+    if (count === 1) return;
+    const partition = randomInt(this.#random, 1, count - 1);
     const holders = holdersIn(this.#world, partition);
     if (holders.length === members.size) return;
     const lives = holders.flatMap((name) => {
@@ -219,9 +222,8 @@ export class Faults {
   }
 
   #transfer(machine: Machine): void {
-    const { plan } = this.#world;
     const to = randomChance(this.#random, 0.5) ? null : randomPick(this.#random, [...this.#world.machines.keys()]);
-    const partition = randomInt(this.#random, 0, plan.partitionCount - 1);
+    const partition = randomInt(this.#random, 0, partitionCountIn(this.#world) - 1);
     this.#world.request(
       machine.name,
       { operation: { kind: 'transferLeadership', partition, to }, timeoutMs: 1_000 },

@@ -4,3 +4,4 @@ export { parseRegression, replay, shrinkSeed, type Regression } from './shrink.t
 export { withBank, withUsers } from './draw-users.ts';
 export { withPlacement } from './placement.ts';
 export { EventQueue } from './event-queue.ts';
+export { withSplits } from './splits.ts';

@@ -1,6 +1,7 @@
 import type { Counts } from './clients/caller.ts';
 import { leaseTtlMsMax } from './clients/leases.ts';
 import { copiesIn, holdersIn, holds } from './placement.ts';
+import { stillSplitting } from './splits.ts';
 import type { System } from './system.ts';
 import type { World } from './world.ts';
 
@@ -61,7 +62,10 @@ function unsettled(system: System): string | null {
 function unsettledIn(world: World): string | null {
   const { plan, machines, members } = world;
   const copies = copiesIn(world);
-  for (let partition = 0; partition < plan.partitionCount; partition++) {
+  const count = plan.splits?.count ?? plan.partitionCount;
+  const splitting = stillSplitting(world, count);
+  if (splitting !== null) return splitting;
+  for (let partition = 0; partition < count; partition++) {
     const holders = holdersIn(world, partition);
     if (partition > 0 && copies !== null) {
       if (holders.length !== copies)
@@ -107,7 +111,7 @@ function apart({ worlds, plan }: System): string | null {
       }
     }
   }
-  for (let partition = 0; partition < plan.partitionCount; partition++) {
+  for (let partition = 0; partition < (plan.splits?.count ?? plan.partitionCount); partition++) {
     const found = new Map<string, string>();
     for (const world of worlds) {
       const { machines } = world;

@@ -7,6 +7,7 @@ import { withEvictions } from './plan-regions.ts';
 import { runSeed, type RunResult } from './run-seed.ts';
 import { parseRegression, replay, shrinkSeed, type Regression } from './shrink.ts';
 import { sometimesNames } from './sometimes.ts';
+import { withSplits } from './splits.ts';
 
 /** What the runner needs of its host. */
 export interface Host {
@@ -52,11 +53,12 @@ interface Settings {
   readonly users: boolean;
   readonly placement: boolean;
   readonly bank: boolean;
+  readonly splits: boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--users] [--placement] [--bank] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--users] [--placement] [--bank] [--splits] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -67,6 +69,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --bank      worlds in which clients move money between accounts in all partitions
   --users     worlds in which real clients make the calls: packages/client with its defaults, and the recipes
   --placement regions of up to 12 nodes with fewer copies of each partition, which move
+  --splits    partitions split in two, once or several times
   --shrink    make the broken world of a seed smaller, for so long at most, and write regressions/seed-N.json
   --replay F  run the world of such a file
   -o json     one object instead of lines`;
@@ -116,10 +119,11 @@ export async function main(argv: readonly string[], host: Host): Promise<number>
   return summary.violations + summary.unknown === 0 ? 0 : 1;
 }
 
-function adjustOf({ evictions, users, placement, bank }: Settings): (plan: Plan) => Plan {
+function adjustOf({ evictions, users, placement, bank, splits }: Settings): (plan: Plan) => Plan {
   return (drawn) => {
     const made = users ? withUsers(drawn) : bank ? withBank(drawn) : drawn;
-    const plan = placement ? withPlacement(made) : made;
+    const placed = placement ? withPlacement(made) : made;
+    const plan = splits ? withSplits(placed) : placed;
     return evictions ? withEvictions(plan) : plan;
   };
 }
@@ -186,13 +190,8 @@ async function replayFile(path: string, { trace }: Settings, host: Host): Promis
   return 0;
 }
 
-function add(
-  summary: SimSummary,
-  result: RunResult,
-  { json, evictions, users, placement, bank }: Settings,
-  host: Host,
-): void {
-  const print = json ? host.note : host.print;
+function add(summary: SimSummary, result: RunResult, settings: Settings, host: Host): void {
+  const print = settings.json ? host.note : host.print;
   summary.seeds++;
   summary.operations += result.operations;
   summary.simulatedSeconds += result.simulatedMs / 1_000;
@@ -205,7 +204,8 @@ function add(
   for (const { invariant, message } of violations.slice(0, 5)) print(`seed ${seed}: ${invariant}: ${message}`);
   if (violations.length > 5) print(`seed ${seed}: and ${violations.length - 5} more`);
   for (const what of unknown) print(`seed ${seed}: ${what} could not be decided`);
-  const rerun = `npm run sim -- --seed ${seed}${evictions ? ' --evictions' : ''}${users ? ' --users' : ''}${placement ? ' --placement' : ''}${bank ? ' --bank' : ''}`;
+  const kinds = (['evictions', 'users', 'placement', 'bank', 'splits'] as const).filter((kind) => settings[kind]);
+  const rerun = `npm run sim -- --seed ${seed}${kinds.map((kind) => ` --${kind}`).join('')}`;
   const at = host.commit();
   print(
     `${rerun}${at === null ? '' : `   # at commit ${at}`}${violations.length > 0 ? `   # smaller: ${rerun} --shrink` : ''}`,
@@ -224,7 +224,15 @@ function printSummary(summary: SimSummary, first: number, { print }: Host): void
   );
 }
 
-const flags: ReadonlySet<string> = new Set(['--trace', '--shrink', '--evictions', '--users', '--placement', '--bank']);
+const flags: ReadonlySet<string> = new Set([
+  '--trace',
+  '--shrink',
+  '--evictions',
+  '--users',
+  '--placement',
+  '--bank',
+  '--splits',
+]);
 
 function parse(argv: readonly string[]): Settings | null {
   let settings: Settings = {
@@ -238,6 +246,7 @@ function parse(argv: readonly string[]): Settings | null {
     users: false,
     placement: false,
     bank: false,
+    splits: false,
     shrink: false,
     replay: null,
   };

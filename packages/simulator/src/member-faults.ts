@@ -4,6 +4,7 @@ import { ask } from './clients/asking.ts';
 import type { Machine } from './machine.ts';
 import { copiesLeftWithout, holdersIn } from './placement.ts';
 import type { World } from './world.ts';
+import { partitionCountIn, stillSplitting } from './splits.ts';
 
 type ChangeMembers = Extract<ControlOperation, { kind: 'changeMembers' }>;
 
@@ -106,7 +107,8 @@ export class MemberFaults {
       const replica = machines.get(name)?.replica ?? null;
       if (replica === null || isChanging(replica)) return false;
     }
-    for (let partition = 0; partition < plan.partitionCount; partition++) {
+    if (stillSplitting(this.#world, plan.partitionCount) !== null) return false;
+    for (let partition = 0; partition < partitionCountIn(this.#world); partition++) {
       const holders = holdersIn(this.#world, partition);
       const here = states.flatMap((state) =>
         state !== undefined && !holders.includes(state.node) ? [] : [state?.partitions[partition]],

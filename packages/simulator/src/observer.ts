@@ -69,6 +69,8 @@ export class Observer {
   readonly #clamps: ClampChecker;
   /** Of all regions. */
   readonly #regionLogs: RegionLogChecker;
+  /** Partitions in which something has changed. */
+  readonly #fed: Set<number> = new Set();
   readonly #lastTerms: Map<number, number> = new Map();
   readonly #hashes: Map<string, StateHash> = new Map();
   /** By machine, partition and index: of the entry that it wrote there last, in which values of its feed stand. */
@@ -83,7 +85,7 @@ export class Observer {
     this.#position = position;
     this.#explains = explains;
     this.#states = new StateChecker({ explains });
-    this.#clamps = new ClampChecker({ promises: (plan.accounts ?? 0) > 0 });
+    this.#clamps = new ClampChecker({ promises: (plan.accounts ?? 0) > 0 || plan.splits !== undefined });
     this.#regionLogs = regionLogs;
   }
 
@@ -158,7 +160,7 @@ export class Observer {
 
   /** The disk is another one now. */
   wiped(machine: Machine): void {
-    for (let partition = 0; partition < this.#plan.partitionCount; partition++)
+    for (let partition = 0; partition < (this.#plan.splits?.count ?? this.#plan.partitionCount); partition++)
       this.#hashes.delete(`${machine.name}/${partition}`);
   }
 
@@ -171,10 +173,14 @@ export class Observer {
   /** Of the state that is in force, replicas that applied up to the same index hold the same records. */
   #compareState(machine: Machine, partition: number): void {
     const { generation, generations } = this.#hashOf(machine, partition);
-    const { header, sum, records } = generations[generation as 0 | 1];
-    if (header === null) return;
-    const { applied, positions, reseededFor } = header;
-    this.#judge(this.#states.holds({ partition, applied, node: machine.label, sum, records }));
+    const stored = generations[generation as 0 | 1];
+    if (stored.header === null) return;
+    const { applied, positions, reseededFor, modulus } = stored.header;
+    const { sum, records } = modulus === 0 ? stored : ownPart(stored, partition, modulus);
+    // At the entry that splits it, a partition is first the whole and then a half.
+    this.#judge(
+      this.#states.holds({ partition: partition + 1_000 * modulus, applied, node: machine.label, sum, records }),
+    );
     if (this.#plan.others.length > 0)
       this.#judge(
         this.#regionLogs.positions({ node: folderOf(machine), partition, generation }, positions, reseededFor),
@@ -256,6 +262,7 @@ export class Observer {
     const applied = this.#logs.applied({ partition, index, hash: crc32(value), node: machine.label });
     if (applied === 'known') return;
     if (applied !== 'first') return this.#judge(applied);
+    if (!this.#fed.has(partition)) this.#inheritClamps(partition);
     const limitMs = this.#clamps.limitAt(partition, index);
     const entry = (): Uint8Array =>
       assertPresent(this.#entryData.get(`${machine.name}/${partition}/${index}`), 'an entry was written', { index });
@@ -280,6 +287,12 @@ export class Observer {
     }
   }
 
+  #inheritClamps(partition: number): void {
+    this.#fed.add(partition);
+    for (let modulus = this.#plan.partitionCount; modulus <= partition; modulus *= 2)
+      this.#clamps.split(partition, partition % modulus);
+  }
+
   #judge(violation: RunViolation | null): void {
     if (violation !== null) this.violations.push(violation);
   }
@@ -299,6 +312,16 @@ function folderOf({ name, incarnation }: Machine): string {
 
 function emptyGeneration(): GenerationHash {
   return { records: new Map(), sum: 0, header: null };
+}
+
+/** Each node deletes in its own time what a split took away, and has a mark until then. */
+function ownPart({ records }: GenerationHash, partition: number, modulus: number): GenerationHash {
+  const own = emptyGeneration();
+  for (const [name, hash] of records) {
+    const key = /^(?:k|q\/[^/]+)\/(.*)$/s.exec(name)?.[1];
+    if (key === undefined ? name !== 'm' : hashText(key) % modulus === partition) put(own, name, hash);
+  }
+  return own;
 }
 
 function put(state: GenerationHash, key: string, hash: number): void {

@@ -9,6 +9,7 @@ import {
 } from '@skerry/replica';
 import type { Machine } from './machine.ts';
 import type { FaultKind, Plan } from './plan.ts';
+import { partitionCountIn } from './splits.ts';
 import type { World } from './world.ts';
 
 const salt = 59 * 2 ** 33;
@@ -58,9 +59,14 @@ export function holdersIn({ machines, members }: World, partition: number): Node
 
 /** Of the partition that has the fewest. */
 export function copiesLeftWithout(world: World, node: NodeId): number {
-  const left = Array.from({ length: world.plan.partitionCount }, (_, partition) => {
+  const left = Array.from({ length: partitionCountIn(world) }, (_, partition) => {
     const holders = holdersIn(world, partition);
-    return holders.includes(node) ? holders.length - 1 : Number.POSITIVE_INFINITY;
+    // More holders than copies are wanted may become fewer at any moment.
+    const copies = Math.min(
+      holders.length,
+      partition === 0 ? holders.length : (world.plan.replication ?? 0) || holders.length,
+    );
+    return holders.includes(node) ? copies - 1 : Number.POSITIVE_INFINITY;
   });
   return Math.min(...left);
 }
@@ -82,7 +88,7 @@ export function copiesIn({ machines, members }: World): number | null {
 /** What is on the disks of a region with placement, as so many whole copies of it as there are of each partition. */
 export function storedCopies(world: World): { readonly node: NodeId; readonly found: ListEntry[] }[] {
   const copies: { readonly node: NodeId; readonly found: ListEntry[] }[] = [];
-  for (let partition = 0; partition < world.plan.partitionCount; partition++) {
+  for (let partition = 0; partition < partitionCountIn(world); partition++) {
     for (const [copy, name] of holdersIn(world, partition).entries()) {
       const entries = stored(world, { name, partition }, (view, one) => [...storedEntries(view, one, '')]);
       const whole = (copies[copy] ??= { node: nodeId(`copy-${copy + 1}`), found: [] });
@@ -96,7 +102,7 @@ export function storedCopies(world: World): { readonly node: NodeId; readonly fo
 }
 
 export function storedLedger(world: World): ConflictEntry[] {
-  return Array.from({ length: world.plan.partitionCount }, (_, partition) => {
+  return Array.from({ length: partitionCountIn(world) }, (_, partition) => {
     const [name] = holdersIn(world, partition);
     if (name === undefined) return [];
     return stored(world, { name, partition }, (view, one) => [...storedConflicts(view, one, '')]);
@@ -112,5 +118,11 @@ function stored<T>(
   const found = world.machines.get(name)?.replica?.partitionsForTests[partition];
   if (found === undefined) return [];
   const { turn, state } = found;
-  return read(turn.store, { partition, applied: state.applied, keys: state.keys });
+  return read(turn.store, {
+    partition,
+    applied: state.applied,
+    keys: state.keys,
+    modulus: state.header.split.modulus,
+    owns: state.owns,
+  });
 }

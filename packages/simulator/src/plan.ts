@@ -70,6 +70,8 @@ export interface Plan extends RegionsPlan {
   readonly zoneCount?: number;
   /** What `replication` says from the second start of a node on. */
   readonly laterReplication?: number;
+  /** From then on an operator asks for so many partitions. Absent: nobody does. */
+  readonly splits?: { readonly count: number; readonly atMs: number };
   readonly clientCount: number;
   readonly keyCount: number;
   /** Time with faults. */

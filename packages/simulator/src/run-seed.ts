@@ -8,6 +8,7 @@ import { judge } from './judge.ts';
 import { LinkFaults } from './link-faults.ts';
 import { becomeWhole } from './liveness.ts';
 import type { Plan } from './plan.ts';
+import { askForSplits } from './splits.ts';
 import { regionRandom, System } from './system.ts';
 import type { Users } from './users/users.ts';
 import type { RunViolation } from './violation.ts';
@@ -49,7 +50,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const loads = system.worlds.map((world): Load => ({
     world,
     journal,
-    twins: findTwins(plan.partitionCount),
+    twins: findTwins(plan),
     counts,
     keys: Array.from({ length: plan.keyCount }, (_, i) => `k${i + 1}`),
     onAnomaly: (invariant, message) => violations.push({ invariant, message }),
@@ -69,6 +70,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     const linkFaults = links === null ? null : new LinkFaults(system, links, { random: regionRandom(seed, 20), crash });
     const watchers = new Watchers(system);
     users?.start();
+    askForSplits(system);
     await system.run(plan.safetyMs);
     counts.stopped = true;
     linkFaults?.heal();
@@ -139,7 +141,9 @@ function forsake(journal: Journal, folder: string): void {
   }
 }
 
-function findTwins(partitionCount: number): [string, string] | null {
+/** A split may part them, unless other regions write them, too: those merge partition by partition. */
+function findTwins({ others, splits, partitionCount: roots }: Plan): [string, string] | null {
+  const partitionCount = others.length > 0 ? (splits?.count ?? roots) : roots;
   for (let i = 1; i < 100; i++) {
     if (hashText(`twin${i}`) % partitionCount === hashText('twin0') % partitionCount) return ['twin0', `twin${i}`];
   }

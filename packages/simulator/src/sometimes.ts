@@ -79,6 +79,7 @@ export const sometimesNames = [
   'transfer given up',
   'all holders away',
   'writes kept for absent holders',
+  'partitions split',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

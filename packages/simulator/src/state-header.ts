@@ -12,6 +12,8 @@ export interface HeaderFacts {
   readonly positions: readonly LogPosition[];
   /** Changes with each re-seeding. */
   readonly reseededFor: string;
+  /** The partition has the keys whose hash, modulo this, is its number; 0: it never began to split. */
+  readonly modulus: number;
 }
 
 /** A second reading of the record, apart from the code that writes it; it breaks loudly when the layout changes. */
@@ -70,12 +72,14 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
   reader.varint();
   decodeStamp(reader);
   // Features that are in use.
-  if (version > 5) for (let left = reader.count(); left > 0; left--) reader.text();
+  const features = version > 5 ? Array.from({ length: reader.count() }, () => reader.text()) : [];
+  const [modulus = 0] = features.includes('split') ? [reader.varint(), reader.u8(), reader.varint()] : [];
+  if (features.includes('split')) for (let left = 3 * reader.count() + 1; left > 0; left--) reader.varint();
   reader.end();
   const common = new Uint8Array(before + bytes.length - after);
   common.set(bytes.subarray(0, before));
   common.set(bytes.subarray(after), before);
-  return { applied, common, positions, reseededFor };
+  return { applied, common, positions, reseededFor, modulus };
 }
 
 /** A region: where it is, its nodes, whether it was evicted, and what it reported last. */

@@ -26,6 +26,7 @@ export async function seek(bug: PlantedBug, places: Places, seedsMax: number): P
     case 'clients':
     case 'bank':
     case 'placement':
+    case 'splits':
       return seekBySeeds(places, { seedsMax, worlds: bug.bench.kind });
     case 'raft':
       return seekByNetworks(places, seedsMax);
@@ -42,7 +43,7 @@ interface World {
 interface Worlds {
   readonly first: number;
   readonly count: number;
-  readonly worlds: 'simulator' | 'clients' | 'bank' | 'placement';
+  readonly worlds: 'simulator' | 'clients' | 'bank' | 'placement' | 'splits';
 }
 
 async function seekBySeeds(

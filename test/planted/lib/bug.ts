@@ -8,6 +8,8 @@ export type Bench =
   | { readonly kind: 'bank' }
   /** The same, in regions with more nodes than copies. */
   | { readonly kind: 'placement' }
+  /** The same, and partitions split. */
+  | { readonly kind: 'splits' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
   | { readonly kind: 'raft' }
   /** Unit tests: files, from the repository's folder. */
@@ -33,6 +35,7 @@ export const simulator: Bench = { kind: 'simulator' };
 export const clients: Bench = { kind: 'clients' };
 export const bank: Bench = { kind: 'bank' };
 export const placement: Bench = { kind: 'placement' };
+export const splits: Bench = { kind: 'splits' };
 export const raft: Bench = { kind: 'raft' };
 
 export function tests(...files: string[]): Bench {

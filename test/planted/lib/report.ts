@@ -47,6 +47,8 @@ function benchName(bench: Bench): string {
       return 'simulator';
     case 'placement':
       return 'simulator, with placement';
+    case 'splits':
+      return 'simulator, with splits';
     case 'clients':
       return 'simulator, with real clients';
     case 'bank':

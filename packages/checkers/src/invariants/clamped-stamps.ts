@@ -28,6 +28,12 @@ export class ClampChecker {
     this.#highestLimitMs.set(partition, Math.max(this.#highestLimitMs.get(partition) ?? 0, limitMs));
   }
 
+  /** `half` has come of `whole`, and counts on from its stamps. */
+  split(half: number, whole: number): void {
+    for (const highest of [this.#highestWallMs, this.#highestLimitMs])
+      highest.set(half, Math.max(highest.get(half) ?? 0, highest.get(whole) ?? 0));
+  }
+
   /** The highest that a stamp of this entry may be: below its limit, or counted on from what is committed. */
   limitAt(partition: number, index: number): number {
     const own = this.#limits.get(`${partition}/${index}`) ?? 0;

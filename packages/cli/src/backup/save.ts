@@ -34,8 +34,11 @@ export async function* backupPieces(
   const asking = { credentials, signal: session.terminal.interrupted };
   const saved = new Set<number>();
   let isWhole = false;
+  let firstCount: number | null = null;
   while (!isWhole) {
     const { part, count, pieces } = await beginPart(session, what, saved, asking);
+    if (count !== (firstCount ??= count))
+      throw new CliError('partitions have split while the backup was made; make it again');
     yield* pieces;
     for (const partition of part.partitions) saved.add(partition);
     isWhole = saved.size === count;

@@ -228,6 +228,11 @@ export class MemoryDatabase implements Database {
     return Promise.resolve();
   }
 
+  splitPartitions(count: number): Promise<void> {
+    this.#record('splitPartitions', count);
+    return Promise.resolve();
+  }
+
   members(): Promise<readonly Member[]> {
     return Promise.resolve(this.#script.members ?? []);
   }

@@ -133,6 +133,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('regions') }),
   fc.record({ kind: kind('addRegion'), region, urls: few(text) }),
   fc.record({ kind: kind('evictRegion'), region }),
+  fc.record({ kind: kind('splitPartitions'), count: positive }),
 );
 
 const writeId: fc.Arbitrary<WriteId> = fc.record({

@@ -12,10 +12,12 @@ import { zonesFeature } from '../state/features.ts';
 import type { MemberRecord } from '../state/member-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
+import { parentOf } from '../state/slice.ts';
 
 type AdminOperation = Extract<ControlOperation, { kind: 'transferLeadership' | 'changeMembers' }>;
 
 const retryEveryMs = 200;
+const nothingHere = { role: 'elsewhere', commit: 0, applied: 0, firstIndex: 0, lastIndex: 0 } as const;
 
 /** The member directory, its changes, hand-over of leadership, and the node's status. */
 export class Admin {
@@ -40,8 +42,12 @@ export class Admin {
     this.#directory = this.#partitions[0]?.state.members.all() ?? [];
     const table = this.#partitions[0]?.state.placement.table() ?? null;
     this.#places.setTable(table, this.#directory);
-    for (const { id, membership } of this.#partitions)
-      membership.setWanted(this.#directory, table?.holders.get(id) ?? null);
+    // A half stays where it came about until the table has it.
+    for (const { id, membership, config } of this.#partitions)
+      membership.setWanted(
+        this.#directory,
+        table === null || id === 0 ? null : (table.holders.get(id) ?? config.voters),
+      );
     this.#directoryDue = true;
   }
 
@@ -134,7 +140,7 @@ export class Admin {
     if (known === undefined || (known.replica !== null && known.replica !== options.replica)) return;
     const { table } = this.#places;
     const traits = table === null ? null : traitsToTell(table, options);
-    if (traits !== null && this.#regionKnows(zonesFeature)) this.#propose({ kind: 'memberTraits', traits });
+    if (traits !== null && this.#regionKnows(zonesFeature)) this.propose({ kind: 'memberTraits', traits });
     const { peerUrl, clientUrl, adminUrl } = options.urls;
     if (
       known.replica !== null &&
@@ -143,7 +149,7 @@ export class Admin {
       known.adminUrl === adminUrl
     )
       return;
-    this.#propose({
+    this.propose({
       kind: 'announce',
       member: {
         node: options.node,
@@ -167,45 +173,49 @@ export class Admin {
     return {
       node: this.#turn.options.node,
       storageFull: this.#turn.storageFull,
-      peers: [...this.#turn.connected].sort(),
-      partitions: this.#partitions.map((partition) => {
-        const { role, term, commit, firstIndex, lastIndex, config } = partition.raft.status();
-        if (this.#places.isAway(partition.id)) return this.#awayStatus(partition);
-        return {
-          partition: partition.id,
-          role,
-          term,
-          leader: partition.leader,
-          commit,
-          applied: partition.state.applied,
-          firstIndex,
-          lastIndex,
-          pending: partition.pending.count,
-          voters: config.voters,
-          learners: config.learners,
-          quorum: partition.canPropose,
-        };
-      }),
+      peers: [...this.#turn.connected].filter((node) => this.#turn.canReach(node)).sort(),
+      partitions: this.#partitions.map((partition) => this.#statusOf(partition)),
+    };
+  }
+
+  #statusOf(partition: Partition): NodeStatus['partitions'][number] {
+    const { slices } = this.#turn;
+    if (!slices.has(partition.id)) {
+      // Its keys are still served by the partition that it will come of.
+      const whole = this.#statusOf(this.#partitions[parentOf(partition.id, slices.roots).id] as Partition);
+      return { ...whole, ...nothingHere, partition: partition.id, pending: 0 };
+    }
+    const { role, term, commit, firstIndex, lastIndex, config } = partition.raft.status();
+    if (this.#places.isAway(partition.id)) return this.#awayStatus(partition);
+    return {
+      partition: partition.id,
+      role,
+      term,
+      leader: partition.leader,
+      commit,
+      applied: partition.state.applied,
+      firstIndex,
+      lastIndex,
+      pending: partition.pending.count,
+      voters: config.voters,
+      learners: config.learners,
+      quorum: partition.canPropose,
     };
   }
 
   /** Of a partition that other nodes have: what its leader told last. */
   #awayStatus({ id, pending }: Partition): NodeStatus['partitions'][number] {
     const group = this.#places.groupOf(id);
-    const leader = group?.leader ?? null;
+    const leader = group === null || this.#turn.dead?.has(group.leader) === true ? null : group.leader;
     return {
       partition: id,
-      role: 'elsewhere',
+      ...nothingHere,
       term: group?.term ?? 0,
       leader,
-      commit: 0,
-      applied: 0,
-      firstIndex: 0,
-      lastIndex: 0,
       pending: pending.count,
       voters: group?.voters ?? [],
       learners: group?.learners ?? [],
-      quorum: leader !== null && this.#turn.connected.has(leader),
+      quorum: leader !== null && this.#turn.canReach(leader),
     };
   }
 
@@ -238,10 +248,10 @@ export class Admin {
         ),
       ) && remove.every((node) => this.#hasLeft(node));
     const propose = (): void => {
-      for (const member of add) this.#propose({ kind: 'memberSet', member: { ...member, announced: false } });
-      for (const node of remove) this.#propose(this.#stepOut(node));
+      for (const member of add) this.propose({ kind: 'memberSet', member: { ...member, announced: false } });
+      for (const node of remove) this.propose(this.#stepOut(node));
     };
-    this.#until({ isDone, act: propose, timeoutMs, asking });
+    this.until({ isDone, act: propose, timeoutMs, asking });
     return null;
   }
 
@@ -286,12 +296,12 @@ export class Admin {
         else if (one.leader !== null) this.#turn.send(one.leader, { kind: 'transfer', partition: one.id, to });
       }
     };
-    this.#until({ isDone: () => chosen.every(isMoved), act, timeoutMs, asking });
+    this.until({ isDone: () => chosen.every(isMoved), act, timeoutMs, asking });
     return null;
   }
 
   /** Acts again and again until it is done; answers then, or that time is over. */
-  #until({
+  until({
     isDone,
     act,
     timeoutMs,
@@ -320,7 +330,7 @@ export class Admin {
   }
 
   /** Puts a command into partition 0's log, through its leader. */
-  #propose(command: Command): void {
+  propose(command: Command): void {
     const partition = this.#partitions[0];
     if (partition === undefined || !partition.canPropose || partition.leader === null) return;
     if (partition.isLeader) partition.proposals.proposeOwn(command);

@@ -9,18 +9,18 @@ export function partitionMetrics(
   return {
     pending_writes: sum(({ pending }) => pending.count),
     writes_waiting: sum(({ writes }) => writes.waitingCount),
-    reads_waiting: sum(({ readsWaiting }) => readsWaiting),
+    reads_waiting: sum(({ counts }) => counts.readsWaiting),
     leader_partitions: sum(({ isLeader }) => (isLeader ? 1 : 0)),
     partitions_without_leader: sum(({ leader }) => (leader === null ? 1 : 0)),
     // Those that a restart would find, too: it would need a majority of the outgoing voters.
     joint_configurations: sum(({ config, isConfigDurable }) =>
       config.votersOutgoing.length > 0 || !isConfigDurable ? 1 : 0,
     ),
-    raft_log_bytes: sum(({ logBytes }) => logBytes),
+    raft_log_bytes: sum(({ counts }) => counts.logBytes),
     applied_entries_total: sum(({ state }) => state.applied),
     conflicts_total: sum(({ state }) => state.header.conflicts.next),
     receipts_settled_total: sum(({ state }) => state.header.receipts.next),
-    snapshots_sending: sum(({ snapshotsUnderWay }) => snapshotsUnderWay),
+    snapshots_sending: sum(({ counts }) => counts.snapshotsUnderWay),
     region_entries_total: sum(({ state }) => state.regions.applied(state.header.origin)),
     region_log_bytes: sum(({ state }) =>
       [...state.header.origins.values()].reduce((total, { bytes }) => total + bytes, 0),

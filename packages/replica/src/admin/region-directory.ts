@@ -12,6 +12,7 @@ import type { RegionRecord } from '../state/region-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { partitionOfFrame } from '../regions/link-message.ts';
+import { partitionCountMax, rankOf, shown, sliceOf } from '../state/slice.ts';
 
 type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;
 
@@ -24,6 +25,7 @@ export class RegionDirectory {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
+  readonly #onOtherSlice: (from: RegionId, modulus: number) => void;
   /** What others had applied of partitions that are not here when they answered, by partition. */
   readonly #elsewhere: Map<PartitionId, Map<ReplicaId, number>> = new Map();
   #isDue = true;
@@ -34,7 +36,13 @@ export class RegionDirectory {
   #leaderAtMs: number;
   #isStranded = false;
 
-  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
+  /** `onOtherSlice`: a region speaks of a partition of this modulus, which is not what this node takes it to be. */
+  constructor(
+    turn: Turn,
+    { partitions, places }: { readonly partitions: readonly Partition[]; readonly places: Places },
+    onOtherSlice: (from: RegionId, modulus: number) => void,
+  ) {
+    this.#onOtherSlice = onOtherSlice;
     this.#turn = turn;
     this.#partitions = partitions;
     this.#places = places;
@@ -107,14 +115,19 @@ export class RegionDirectory {
   }
 
   seen(): Seen {
-    const { replica } = this.#turn.options;
+    const {
+      options: { replica },
+      slices,
+    } = this.#turn;
     return {
       version: this.#seenVersion,
-      partitions: this.#partitions.map(({ id, state }) => ({
+      partitions: this.#partitions.map(({ id, state, slice }) => ({
         partition: id,
         positions: this.#places.isAway(id)
           ? Array.from(this.#elsewhere.get(id) ?? [], ([origin, sequence]) => ({ origin, sequence }))
-          : Array.from(state.header.origins, ([origin, { applied }]) => ({ origin, sequence: applied })),
+          : Array.from(state.header.origins, ([origin, { applied }]) =>
+              shown.position({ origin, sequence: applied }, rankOf(slice, slices.roots)),
+            ),
         promoted: { replica, sequence: state.header.context.maxOf(replica) },
       })),
     };
@@ -140,9 +153,11 @@ export class RegionDirectory {
 
   /** Any node takes frames; the leader of their partition acts on them. */
   receiveFrame(from: RegionId, frame: Uint8Array): void {
-    const partition = this.#partitionOf(partitionOfFrame(frame));
+    const number = partitionOfFrame(frame);
+    const partition = this.#partitionOf(number);
     if (partition === null) {
-      this.#malformed++;
+      if (number === null) this.#malformed++;
+      else this.#onOtherSlice(from, sliceOf(number, this.#turn.slices.roots).modulus);
       return;
     }
     const leader = this.#places.leaderOf(partition.id);
@@ -175,6 +190,11 @@ export class RegionDirectory {
       case 'addRegion':
         if (operation.region === this.#turn.options.region)
           return { code: 'BAD_REQUEST', detail: 'a region does not add itself' };
+        if (!this.#hasRoomFor(operation.region))
+          return {
+            code: 'LIMIT_EXCEEDED',
+            detail: 'partitions have split too often for one more region; see docs/limits.md',
+          };
         this.#propose(
           {
             kind: 'regionSet',
@@ -220,6 +240,12 @@ export class RegionDirectory {
       }),
     };
     return [own, ...Array.from(this.#records().values(), (record) => this.#statusOf(record))];
+  }
+
+  #hasRoomFor(region: RegionId): boolean {
+    const { slices } = this.#turn;
+    const count = Math.max(slices.count, this.#partitions[0]?.state.header.split.wanted ?? 0);
+    return this.#records().has(region) || count <= partitionCountMax(slices.roots, this.#records().size + 2);
   }
 
   #reachesLeaderOf({ id, isLeader }: Partition): boolean {
@@ -289,7 +315,9 @@ export class RegionDirectory {
     return this.#partitions[0]?.state.header.regions ?? new Map();
   }
 
-  #partitionOf(id: PartitionId | null): Partition | null {
+  /** `number`: of a slice. */
+  #partitionOf(number: PartitionId | null): Partition | null {
+    const id = number === null ? null : this.#turn.slices.idOf(number);
     return id === null ? null : (this.#partitions[id] ?? null);
   }
 }

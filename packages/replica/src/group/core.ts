@@ -5,6 +5,7 @@ import type { ClusterTime } from './cluster-time.ts';
 import type { Command } from '../state/command.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
+import type { Slice } from '../state/slice.ts';
 
 /**
  * What the parts of a partition share: where it stands in its raft group, and the state that it has applied. `partition.ts` makes the
@@ -18,6 +19,8 @@ export interface PartitionCore {
   readonly raft: Raft;
   /** Another one after a snapshot. */
   readonly state: StateMachine;
+  /** The keys of that state. */
+  readonly slice: Slice;
   readonly leader: NodeId | null;
   readonly isLeader: boolean;
   readonly currentTerm: number;

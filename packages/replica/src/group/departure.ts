@@ -65,9 +65,14 @@ export class Departure {
     const { message } = said;
     if (!isJoining(this.#part.config)) return message;
     // Whoever holds nothing yet may have lost its disk, and what it acknowledged: to it, an empty log is as good as any.
-    if (message.kind === 'preVote' || message.kind === 'vote') return null;
+    if (message.kind === 'preVote' || message.kind === 'vote') return this.#isUnharmed ? message : null;
     // It may have been said before this node forgot what it had.
     return message.kind === 'heartbeat' ? { ...message, commit: logIndex(0) } : message;
+  }
+
+  /** It has been a member since a split made the group, and was never sent anything. The others may need its vote to send it that. */
+  get #isUnharmed(): boolean {
+    return this.#life === 0 && this.#part.turn.slices.isUnharmed(this.#part.id);
   }
 
   /** False: a node has forgotten since what it says here. */

@@ -20,6 +20,8 @@ export class SnapshotReceiver {
   #current: { readonly from: NodeId; readonly transfer: number; next: number } | null = null;
   /** A generation whose records are to be deleted. */
   #clearing: number | null;
+  /** What comes before this key is deleted: to step over all that again each time would take longer and longer. */
+  #cleared = '';
   #activeGeneration: number;
   /** Some of a snapshot may be in the generation that is not in use. */
   #isStaged = true;
@@ -103,12 +105,11 @@ export class SnapshotReceiver {
   tick(): void {
     if (this.#clearing === null) return;
     const { from, to } = stateKeys(this.#partition, this.#clearing);
-    let count = 0;
-    for (const { key } of [...this.#turn.store.scan({ from, to, limit: clearCountMax })]) {
-      this.#turn.store.delete(key);
-      count++;
-    }
-    if (count === clearCountMax) return;
+    const range = { from: this.#cleared.startsWith(from) ? this.#cleared : from, to, limit: clearCountMax };
+    const keys = Array.from(this.#turn.store.scan(range), ({ key }) => key);
+    for (const key of keys) this.#turn.store.delete(key);
+    this.#cleared = keys.length === clearCountMax ? (keys.at(-1) as string) : '';
+    if (keys.length === clearCountMax) return;
     this.#clearing = null;
     this.#isStaged = false;
   }

@@ -69,7 +69,6 @@ export class SnapshotSender {
       lastSent: false,
       lastProgressMs: this.#turn.now.monoMs,
     });
-    this.#pump(to);
   }
 
   acknowledged(from: NodeId, transfer: number, number: number): void {
@@ -82,7 +81,6 @@ export class SnapshotSender {
     current.acknowledged = Math.max(current.acknowledged, number);
     current.lastProgressMs = this.#turn.now.monoMs;
     if (current.lastSent && current.acknowledged === current.nextNumber - 1) this.#end(from, true);
-    else this.#pump(from);
   }
 
   tick(): void {
@@ -103,10 +101,19 @@ export class SnapshotSender {
     return this.#transfers.size;
   }
 
-  #pump(to: NodeId): void {
-    const transfer = this.#transfers.get(to);
-    if (transfer === undefined) return;
-    while (!transfer.lastSent && transfer.nextNumber - transfer.acknowledged <= chunksInFlightMax) {
+  /** More could be sent than the last turn had time for. */
+  get isBehind(): boolean {
+    return this.#transfers.size > 0 && [...this.#transfers.values()].some(hasRoom);
+  }
+
+  /** A node that joins wants all partitions at once: the first piece of a turn goes in any case, the others while there is time. */
+  flush(): void {
+    for (const [to, transfer] of this.#transfers) this.#pump(to, transfer);
+  }
+
+  #pump(to: NodeId, transfer: Transfer): void {
+    while (hasRoom(transfer) && (!this.#turn.hasSentState || this.#turn.hasTime())) {
+      this.#turn.hasSentState = true;
       const records: { key: string; value: Uint8Array }[] = [];
       let bytes = 0;
       while (bytes < this.#turn.options.limits.snapshotChunkBytes) {
@@ -144,6 +151,10 @@ export class SnapshotSender {
     this.#transfers.get(to)?.view.close();
     this.#transfers.delete(to);
   }
+}
+
+function hasRoom({ lastSent, nextNumber, acknowledged }: Transfer): boolean {
+  return !lastSent && nextNumber - acknowledged <= chunksInFlightMax;
 }
 
 function readMeta(

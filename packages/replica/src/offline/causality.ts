@@ -1,6 +1,7 @@
 import type { Asking } from '../turn/asking.ts';
 import type { OfflineCore } from './core.ts';
 import type { Causality } from '@skerry/api';
+import { partIn } from '../state/seen-in.ts';
 
 interface Waiting {
   /** What is to be read. */
@@ -51,8 +52,11 @@ export class CausalityWaits {
     this.#waiting = this.#waiting.filter(({ asking }) => asking.isOpen());
   }
 
-  #covers({ positions, dots }: Causality, key: string): boolean {
-    const { state, pending } = this.#partition;
+  #covers(after: Causality, key: string): boolean {
+    const { state, pending, slice, turn } = this.#partition;
+    const own = partIn(after, slice, turn.slices.roots);
+    if (own === null) return false;
+    const { positions, dots } = own;
     return (
       !state.regions.isReplacing() &&
       positions.every(({ origin, sequence }) => state.regions.taken(origin) >= sequence) &&

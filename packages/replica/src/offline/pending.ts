@@ -204,6 +204,13 @@ export class PendingWrites {
     return this.#hold(pending, (writer) => void writer.raw(pending.command));
   }
 
+  /** Both halves of a split hold all that the whole held. What is on the disk there counts as being so here: a crash undoes the split, too. */
+  inherit(whole: PendingWrites): void {
+    whole.flush();
+    for (const held of whole.all()) this.holdReceived(held).durable = held.durable;
+    this.flush();
+  }
+
   /** Runs `run` once all that is held is durable. */
   whenDurable(run: () => void): void {
     if (this.#open === null) this.#turn.whenDurable(run);

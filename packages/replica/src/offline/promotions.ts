@@ -1,6 +1,6 @@
 import { Fifo, type NodeId } from '@skerry/base';
 import { membersOf } from '@skerry/raft';
-import { dotFromText, dotToText, type CausalContext, type Dot } from '@skerry/crdt';
+import { dotFromText, dotToText, type Dot } from '@skerry/crdt';
 
 import type { OfflineCore } from './core.ts';
 import type { Held } from './pending.ts';
@@ -141,7 +141,7 @@ export class Promotions {
   }
 
   /** A snapshot replaced the state; dots that nobody here held may be settled in it. */
-  installed(_before: CausalContext): void {
+  installed(): void {
     const { context } = this.#partition.state.header;
     for (const dotText of [...this.#settleWaits.keys()]) {
       const dot = dotFromText(dotText);

@@ -29,6 +29,7 @@ import { readList } from '../state/fields.ts';
 import { updateRequestOf } from '../state/write-request.ts';
 import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/view.ts';
+import { numberOf, rankOf, writerIn, type Slice } from '../state/slice.ts';
 
 /** The parts of a partition that a write without quorum goes through. */
 interface Holder extends OfflineCore {
@@ -42,7 +43,7 @@ type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'u
 export class Quorumless {
   readonly #turn: Turn;
   readonly #clock: HybridClock;
-  /** By partition: dots of one partition leave no holes that dots of another one fill. */
+  /** By the number of the slice: its dots leave no holes that those of another one fill. */
   readonly #lastSequences: number[];
   readonly #limits: ValueLimits;
   /** Of this turn; null: none was given. */
@@ -129,7 +130,9 @@ export class Quorumless {
     const request = requestOf(operation);
     if (request === null) return { kind: 'error', code: 'BAD_REQUEST', detail: 'not a context' };
     const stamp = this.#clock.next(this.#turn.clocks.wallMs());
-    const dot: Dot = { replica, sequence: (this.#lastSequences[partition.id] ?? 0) + 1 };
+    const { slices } = this.#turn;
+    const slice = slices.of(partition.id);
+    const dot: Dot = { replica: writerIn(replica, rankOf(slice, slices.roots)), sequence: this.lastIn(slice) + 1 };
     let op: Operation | null;
     try {
       op = prepareOperation(seen, partition.state.copies.renameContext(request), {
@@ -144,7 +147,7 @@ export class Quorumless {
       throw error;
     }
     if (op === null) return null;
-    this.#used(partition.id, dot.sequence, stamp);
+    this.#used(slices.numberOf(partition.id), dot.sequence, stamp);
     const write = {
       key: operation.key,
       op,
@@ -156,22 +159,28 @@ export class Quorumless {
   }
 
   /** Dot and stamp are not used again, also after a restart with the clock set back. */
-  #used(partition: number, sequence: number, stamp: Stamp): void {
-    while (this.#lastSequences.length <= partition) this.#lastSequences.push(0);
-    this.#lastSequences[partition] = sequence;
+  #used(slice: number, sequence: number, stamp: Stamp): void {
+    while (this.#lastSequences.length <= slice) this.#lastSequences.push(0);
+    this.#lastSequences[slice] = sequence;
     this.#lastStamp = stamp;
   }
 
-  /** With what was accepted in this turn. */
-  flush(): void {
+  /** So many writes this node has accepted in the slice. */
+  lastIn(slice: Slice): number {
+    return this.#lastSequences[numberOf(slice, this.#turn.slices.roots)] ?? 0;
+  }
+
+  /** With what was accepted in this turn. False: nothing was. */
+  flush(): boolean {
     const stamp = this.#lastStamp;
-    if (stamp === null) return;
+    if (stamp === null) return false;
     this.#lastStamp = null;
     const writer = new ByteWriter(24);
     encodeStamp(writer, stamp);
     writer.varint(this.#lastSequences.length);
     for (const last of this.#lastSequences) writer.varint(last);
     this.#turn.store.put(nodeRecordKey, writer.finish());
+    return true;
   }
 
   /** A retry of a write that is promoted already. */
@@ -180,13 +189,13 @@ export class Quorumless {
     if (session === null || !session.done.has(id.sequence)) return null;
     const result = partition.state.resultOf(session, id);
     if (result?.kind !== 'promoted') return errorAnswer('SEQUENCE_ANSWERED', 'this write was answered before');
-    const receipt = formatReceipt(this.#turn.options.region, partition.id, result.dot);
+    const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(partition.id), result.dot);
     return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(result.stamp), receipt };
   }
 
   #accepted(partition: Holder, { write }: Held): Extract<Answer, { kind: 'key' }> {
     const { body, dot, stamp } = write.op;
-    const receipt = formatReceipt(this.#turn.options.region, partition.id, dot);
+    const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(partition.id), dot);
     const answer = {
       kind: 'key',
       valid: true,

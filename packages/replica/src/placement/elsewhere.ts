@@ -58,18 +58,21 @@ export class Elsewhere {
     this.#parts = parts;
   }
 
-  /** `whenReady` runs what it is given once the request may go out. */
+  /** `whenReady` runs what it is given once the request may go out. `mayBeDone`: this node has sent it somewhere before. */
   ask(
     request: ClientRequest,
     partitions: readonly PartitionId[],
     asking: Asking,
-    whenReady: (run: () => void) => void = (run) => run(),
+    {
+      whenReady = (run) => run(),
+      mayBeDone = false,
+    }: { readonly whenReady?: (run: () => void) => void; readonly mayBeDone?: boolean } = {},
   ): void {
     const { timeoutMs } = request;
     const progress = { isSent: request.id?.retry === true };
     const startMs = this.#turn.now.monoMs;
     const call = { request, partitions, asking, startMs, progress };
-    whenReady(() => this.#begin(call));
+    whenReady(() => this.#begin(call, mayBeDone));
     if (isLocalWrite(request))
       this.#turn.at(startMs + Math.min(timeoutMs ?? holderMsMax, holderMsMax), () => this.#takeHere(call));
     if (timeoutMs === null) return;
@@ -78,6 +81,11 @@ export class Elsewhere {
     this.#turn.at(startMs + timeoutMs + fenceGraceMs + slackMs, () => {
       if (asking.isOpen()) asking.answer(lateAnswer(this.#turn, retried(request, progress.isSent), partitions));
     });
+  }
+
+  /** `half` has come of `whole`. */
+  inherit(half: PartitionId, whole: PartitionId): void {
+    this.#dots.set(half, this.#dots.get(whole) ?? []);
   }
 
   /** A write that needs no quorum does not wait for a holder that stands still. It may have it all the same, and counts once. */
@@ -109,7 +117,7 @@ export class Elsewhere {
     asking.answer(answer);
   }
 
-  #begin(call: Call): void {
+  #begin(call: Call, mayBeDone: boolean): void {
     const { operation } = call.request;
     const { partitions, asking } = call;
     const answers: Answer[] = [];
@@ -124,7 +132,7 @@ export class Elsewhere {
           if (answers.length === groups.length) asking.answer(joined(operation, answers));
         },
       };
-      this.#askOne({ ...call, to, partitions: part, asking: one, mayBeDone: false, lookMs: 0 });
+      this.#askOne({ ...call, to, partitions: part, asking: one, mayBeDone, lookMs: 0 });
     }
   }
 
@@ -278,7 +286,8 @@ function lateAnswer(
     case 'leaseKeepAlive':
     case 'leaseRevoke': {
       if (id === undefined) break;
-      const ticket = (): string => ticketText({ region: options.region, partition, ...id });
+      const ticket = (): string =>
+        ticketText({ region: options.region, partition: partition % options.partitionCount, ...id });
       return writeAnswer(operation.kind, ticket, { kind: id.retry ? 'undecided' : 'timedOut' });
     }
     default:

@@ -1,6 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import type { ClientRequest, ControlOperation } from '@skerry/api';
-import { formatCursor, parseCursor, stateBroken } from '../reads/watches.ts';
+import { formatCursor, parseCursor, type CursorPositions } from '../reads/cursors.ts';
+import { stateBroken } from '../reads/watches.ts';
 import type { NodeAnswer, RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Elsewhere } from './elsewhere.ts';
@@ -34,7 +35,7 @@ export class JoinedWatch {
   readonly #partitions: readonly PartitionId[];
   readonly #onOver: () => void;
   /** By partition: told up to here; null: nobody has said yet where the watch begins. */
-  readonly #positions: (number | null)[];
+  readonly #positions: CursorPositions;
   #parts: Part[] = [];
   /** Partitions of which the state is still to be told; null: the changes are. */
   #untold: readonly PartitionId[] | null = null;
@@ -69,18 +70,22 @@ export class JoinedWatch {
     this.#operation = operation;
     this.#partitions = partitions;
     this.#onOver = onOver;
-    const { partitionCount, region } = turn.options;
     const { cursor } = operation;
-    const known = cursor === null || cursor === '' ? null : parseCursor(cursor, region, partitionCount);
-    this.#positions = known ?? Array.from({ length: partitionCount }, () => null);
+    const known = cursor === null || cursor === '' ? null : parseCursor(cursor, turn.options.region, turn.slices);
+    this.#positions = known ?? Array.from({ length: turn.slices.count }, () => null);
     if (cursor === '') this.#startOver();
     else this.#follow(partitions);
   }
 
-  /** Where another watch can go on. */
-  get cursor(): string | null {
-    if (this.#untold !== null) return '';
-    return this.#partitions.some((id) => this.#positions[id] === null) ? null : this.#cursorText();
+  /** Ends it, and answers how another watch goes on; null: none can, and the client is told so. */
+  take(): WatchOperation | null {
+    this.stop();
+    if (this.#isBegun) {
+      this.#turn.answer(this.#handle, stateBroken);
+      return null;
+    }
+    const isBegun = this.#partitions.every((id) => this.#positions[id] !== null);
+    return { ...this.#operation, cursor: this.#untold === null ? (isBegun ? this.#cursorText() : null) : '' };
   }
 
   stop(): void {
@@ -231,8 +236,7 @@ export class JoinedWatch {
   }
 
   #note({ partitions }: Part, cursor: string): void {
-    const { region, partitionCount } = this.#turn.options;
-    const told = parseCursor(cursor, region, partitionCount);
+    const told = parseCursor(cursor, this.#turn.options.region, this.#turn.slices);
     for (const id of partitions) this.#positions[id] = told?.[id] ?? this.#positions[id] ?? 0;
   }
 
@@ -249,9 +253,6 @@ export class JoinedWatch {
   }
 
   #cursorText(): string {
-    return formatCursor(
-      this.#turn.options.region,
-      this.#positions.map((position) => position ?? 0),
-    );
+    return formatCursor(this.#turn.options.region, this.#positions, this.#turn.slices);
   }
 }

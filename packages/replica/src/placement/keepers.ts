@@ -27,12 +27,12 @@ export class Keepers {
 
   /** The peers among them, so that with this node they are at least `least`, if there are so many. */
   of(partition: PartitionId, holders: readonly NodeId[], least: number): NodeId[] {
-    const { connected, featuresOf, options } = this.#turn;
-    const keepers = holders.filter((node) => node !== options.node && connected.has(node));
+    const { featuresOf, options } = this.#turn;
+    const keepers = holders.filter((node) => node !== options.node && this.#turn.canReach(node));
     if (keepers.length + 1 >= least) return keepers;
     for (const node of this.#orderOf(partition)) {
       if (node === options.node || keepers.includes(node)) continue;
-      if (!connected.has(node) || featuresOf.get(node)?.has(handOffFeature) !== true) continue;
+      if (!this.#turn.canReach(node) || featuresOf.get(node)?.has(handOffFeature) !== true) continue;
       keepers.push(node);
       if (keepers.length + 1 >= least) break;
     }
@@ -40,7 +40,8 @@ export class Keepers {
   }
 
   #orderOf(partition: PartitionId): readonly NodeId[] {
-    this.#orders ??= ringOrders(this.#members, this.#turn.options.partitionCount);
+    const { count } = this.#turn.slices;
+    if (this.#orders?.length !== count) this.#orders = ringOrders(this.#members, count);
     return this.#orders[partition] ?? [];
   }
 }

@@ -65,7 +65,10 @@ export class Mover {
     const holders = members.flatMap(({ node, learner }) => (learner ? [] : [node]));
     const copies = this.#turn.options.replication ?? Math.max(copiesDefault, holders.length);
     return [
-      ...this.#partitions.slice(1).map(({ id }) => ({ kind: 'place' as const, partition: id, holders })),
+      ...this.#turn.slices
+        .all()
+        .slice(1)
+        .map((partition) => ({ kind: 'place' as const, partition, holders })),
       { kind: 'placementRules', rules: { copies, drained: [] } },
     ];
   }
@@ -78,13 +81,20 @@ export class Mover {
     const copies = copiesWanted(table, fullMembers(table, members));
     if (drained.length < table.drained.length || copies !== table.copies)
       commands.push({ kind: 'placementRules', rules: { copies, drained } });
-    const moving = this.#partitions.filter(({ id }) => id !== 0 && !this.isSettled(id, table));
-    for (const { id } of this.#partitions) {
+    const ids = this.#turn.slices.all().slice(1);
+    const unplaced = ids.filter((id) => !table.holders.has(id));
+    // A half begins where its whole was.
+    for (const partition of unplaced) {
+      const holders = this.#places.groupOf(partition)?.voters;
+      if (holders !== undefined) commands.push({ kind: 'place', partition, holders });
+    }
+    const moving = ids.filter((id) => !unplaced.includes(id) && !this.isSettled(id, table));
+    for (const id of ids) {
       const holders = plan[id] ?? [];
       const before = table.holders.get(id) ?? [];
-      if (id === 0 || holders.length === 0 || same(holders, before)) continue;
+      if (unplaced.includes(id) || holders.length === 0 || same(holders, before)) continue;
       // A move that is under way ends first, as its new holders may have most of the data, unless one of them is not to be counted on.
-      const isMoving = moving.some((one) => one.id === id);
+      const isMoving = moving.includes(id);
       if (isMoving ? before.every((node) => nodes.includes(node)) : moving.length + commands.length >= movesMax)
         continue;
       commands.push({ kind: 'place', partition: id, holders });
@@ -107,15 +117,16 @@ export class Mover {
     // Fewer copies than wanted are no better without those that are away.
     const nodes = there.length >= copies ? there : full;
     const all = placeMembers(nodes, table);
-    const of = JSON.stringify([copies, all]);
+    const of = JSON.stringify([copies, all, this.#partitions.length]);
     if (this.#plan?.of !== of) this.#plan = { of, nodes, holders: place(all, this.#partitions.length, copies) };
     return this.#plan;
   }
 
   #noteAway(members: readonly MemberRecord[]): void {
-    const { now, connected, options } = this.#turn;
+    const { now, connected, dead, options } = this.#turn;
     for (const { node } of members) {
-      if (node === options.node || connected.has(node)) this.#awaySinceMs.delete(node);
+      // Where there is gossip it has to agree: this node's own line may be all that is cut.
+      if (node === options.node || connected.has(node) || dead?.has(node) === false) this.#awaySinceMs.delete(node);
       else if (!this.#awaySinceMs.has(node)) this.#awaySinceMs.set(node, now.monoMs);
     }
   }

@@ -10,10 +10,20 @@ import type { GroupFacts } from '../turn/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
 import { Keepers } from './keepers.ts';
 import { fullMembers, placeMembers } from './traits.ts';
+import { numberOf, sliceOf, type Slice } from '../state/slice.ts';
 
 /** A group as its last known leader told of it. */
 export interface KnownGroup extends GroupFacts {
   readonly leader: NodeId;
+}
+
+interface PlacesEvents {
+  /** Whoever waits for something of this partition is to go on waiting elsewhere. */
+  onAway(partition: PartitionId): void;
+  /** Somebody leads such a slice. */
+  onHeardOf(slice: Slice): void;
+  /** Something has changed of the groups that this node leads. */
+  onLed(groups: readonly GroupFacts[]): void;
 }
 
 const lookEveryMs = 50;
@@ -31,7 +41,7 @@ const nobody: ReadonlySet<NodeId> = new Set();
 export class Places {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
-  readonly #onAway: (partition: PartitionId) => void;
+  readonly #events: PlacesEvents;
   readonly #keepers: Keepers;
   #table: PlacementTable | null = null;
   readonly #told: Map<PartitionId, KnownGroup & { readonly toldMs: number }> = new Map();
@@ -43,11 +53,10 @@ export class Places {
   #toldMs = Number.NEGATIVE_INFINITY;
   #lastTold = '';
 
-  /** `onAway`: whoever waits for something of this partition is to go on waiting elsewhere. */
-  constructor(turn: Turn, partitions: readonly Partition[], onAway: (partition: PartitionId) => void) {
+  constructor(turn: Turn, partitions: readonly Partition[], events: PlacesEvents) {
     this.#turn = turn;
     this.#partitions = partitions;
-    this.#onAway = onAway;
+    this.#events = events;
     this.#keepers = new Keepers(turn);
     turn.keepersOf = (partition, least) =>
       this.#table === null || partition === 0
@@ -67,7 +76,7 @@ export class Places {
   }
 
   isAway(partition: PartitionId): boolean {
-    return this.#away.has(partition);
+    return this.#away.has(partition) || !this.#turn.slices.has(partition);
   }
 
   /** False: the message has nothing to do with what this node is to the partition. */
@@ -92,6 +101,7 @@ export class Places {
   /** There is nothing to do for it: the node has nothing of it, and is not to. */
   isAtRest({ id, isHere, membership, isAtWork }: Partition): boolean {
     const isWanted = membership.wantedAs(this.#turn.options.node) !== null;
+    if (!this.#turn.slices.has(id)) return true;
     return this.isAway(id) && !isHere && !isWanted && !isAtWork;
   }
 
@@ -129,10 +139,10 @@ export class Places {
   holderOf(partition: PartitionId, besides: ReadonlySet<NodeId>): NodeId | null {
     const group = this.groupOf(partition);
     if (group === null) return null;
-    const { connected, options } = this.#turn;
+    const { options } = this.#turn;
     const denied = this.#denied.get(partition) ?? nobody;
     const candidates = [group.leader, ...group.voters].filter(
-      (node) => node !== options.node && connected.has(node) && !denied.has(node),
+      (node) => node !== options.node && this.#turn.canReach(node) && !denied.has(node),
     );
     return candidates.find((node) => !besides.has(node)) ?? candidates[0] ?? null;
   }
@@ -163,7 +173,10 @@ export class Places {
   /** True if another one leads than was known. */
   hear(from: NodeId, groups: readonly GroupFacts[]): boolean {
     let isNews = false;
-    for (const group of groups) {
+    for (const told of groups) {
+      const slice = sliceOf(told.partition, this.#turn.slices.roots);
+      const group = { ...told, partition: slice.id };
+      this.#events.onHeardOf(slice);
       const known = this.#told.get(group.partition);
       if (known !== undefined && group.term < known.term) continue;
       this.#told.set(group.partition, { ...group, leader: from, toldMs: this.#turn.now.monoMs });
@@ -179,11 +192,19 @@ export class Places {
   }
 
   tick(): void {
-    const { monoMs } = this.#turn.now;
-    if (this.#table === null || monoMs - this.#lookedMs < lookEveryMs) return;
-    this.#lookedMs = monoMs;
-    for (const partition of this.#partitions) if (partition.id !== 0) this.#look(partition);
+    const { now, slices } = this.#turn;
+    if ((this.#table === null && !slices.isSplit) || now.monoMs - this.#lookedMs < lookEveryMs) return;
+    this.#lookedMs = now.monoMs;
+    for (const partition of this.#partitions) if (partition.id !== 0 && slices.has(partition.id)) this.#look(partition);
     this.#tell();
+  }
+
+  /** `half` has come of `whole`. It is where that was, until its leader tells more. */
+  inherit(half: Partition, whole: PartitionId): void {
+    const group = this.groupOf(whole);
+    if (group !== null && !this.#told.has(half.id))
+      this.#told.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#turn.now.monoMs });
+    if (!half.isHere || this.#away.has(whole)) this.#away.add(half.id);
   }
 
   #look(partition: Partition): void {
@@ -195,7 +216,9 @@ export class Places {
     if (!isLeaving) departure.stay();
     // A copy that others wrote for has to be brought up to date first: whoever is to vote does so then.
     const isOld = this.#away.has(id) && membership.wantedAs(node) === 'voter' && !isVoter(config, node);
-    if (isHere && !isLeaving && !isOld) {
+    // Its state has keys that requests go elsewhere for.
+    const isWhole = partition.slice.modulus < this.#turn.slices.of(id).modulus;
+    if (isHere && !isLeaving && !isOld && !isWhole) {
       this.#away.delete(id);
       return;
     }
@@ -203,7 +226,7 @@ export class Places {
       // After a restart the node has to know it: from now on others write for it, and its own copy gets old.
       if (isLeaving) this.#turn.saveState();
       this.#away.add(id);
-      this.#onAway(id);
+      this.#events.onAway(id);
     }
     this.#askSettled(partition);
     if (isLeaving) partition.leave(this.leaderOf(id));
@@ -223,11 +246,12 @@ export class Places {
   }
 
   #tell(): void {
-    const { now, connected, featuresOf } = this.#turn;
+    const { now, connected, featuresOf, slices } = this.#turn;
     const led = this.#partitions.filter(({ id, isLeader }) => id !== 0 && isLeader);
-    const groups = led.map((partition) => this.#factsOf(partition));
+    const groups = led.map((one) => ({ ...this.#factsOf(one), partition: numberOf(one.slice, slices.roots) }));
     const text = JSON.stringify(groups);
     if (groups.length === 0 || (text === this.#lastTold && now.monoMs - this.#toldMs < tellAgainMs)) return;
+    if (text !== this.#lastTold) this.#events.onLed(groups);
     this.#lastTold = text;
     this.#toldMs = now.monoMs;
     for (const peer of connected)

@@ -1,42 +1,52 @@
 import type { PartitionId } from '@skerry/base';
-import { partitionOf, type ClientRequest } from '@skerry/api';
+import type { ClientRequest } from '@skerry/api';
 import { ownReceipt, ownTicket } from '../state/names.ts';
-import type { ReplicaOptions } from '../turn/replica-api.ts';
+import { overlaps } from '../state/slice.ts';
+import type { Turn } from '../turn/turn.ts';
 import { keysOf } from '../writes/to-command.ts';
 
 /** Which partitions a node needs to have to serve a request; 'all' of them, or none. */
 export function scopeOf(
   operation: ClientRequest['operation'],
-  { partitionCount, region }: Pick<ReplicaOptions, 'partitionCount' | 'region'>,
+  { slices, options: { region } }: Turn,
 ): readonly PartitionId[] | 'all' {
   switch (operation.kind) {
     case 'list':
     case 'conflicts':
       return 'all';
     case 'watch':
-      return operation.prefix ? 'all' : [partitionOf(operation.key, partitionCount)];
+      return operation.prefix ? 'all' : [slices.partitionOf(operation.key)];
     case 'get':
     case 'read':
+      return [slices.partitionOf(operation.key)];
+    case 'leaseGrant':
+    case 'leaseKeepAlive':
+    case 'leaseRevoke':
     case 'renewLeases':
-      return [partitionOf(operation.key, partitionCount)];
-    case 'receipt':
-      return some(ownReceipt(operation.receipt, region, partitionCount));
-    case 'resolve':
-      return some(ownTicket(operation.ticket, region, partitionCount));
+      return slices.familyOf(slices.partitionOf(operation.key));
+    case 'receipt': {
+      const slice = ownReceipt(operation.receipt, region, slices.roots)?.slice;
+      return slice === undefined ? [] : slices.familyOf(slice.id).filter((id) => overlaps(slice, slices.of(id)));
+    }
+    case 'resolve': {
+      const ticket = ownTicket(operation.ticket, region, slices.roots);
+      return ticket === null ? [] : slices.familyOf(ticket.partition);
+    }
     case 'txn':
       // Its home: from there it gets to the others, wherever these are.
       return keysOf(operation)
         .slice(0, 1)
-        .map((key) => partitionOf(key, partitionCount));
+        .map((key) => slices.partitionOf(key));
     case 'status':
     case 'regions':
     case 'addRegion':
     case 'evictRegion':
     case 'transferLeadership':
     case 'changeMembers':
+    case 'splitPartitions':
       return [];
     default:
-      return [partitionOf(operation.key, partitionCount)];
+      return [slices.partitionOf(operation.key)];
   }
 }
 
@@ -64,12 +74,8 @@ export function consistentKeysOf(operation: ClientRequest['operation']): readonl
 export function shownBy(
   { operation }: Pick<ClientRequest, 'operation'>,
   partitions: readonly PartitionId[],
-  { partitionCount }: Pick<ReplicaOptions, 'partitionCount'>,
+  { slices }: Turn,
 ): readonly PartitionId[] {
   if (operation.kind !== 'txn') return partitions;
-  return [...new Set(keysOf(operation).map((key) => partitionOf(key, partitionCount)))];
-}
-
-function some(named: { readonly partition: number } | null): readonly PartitionId[] {
-  return named === null ? [] : [named.partition as PartitionId];
+  return [...new Set(keysOf(operation).map((key) => slices.partitionOf(key)))];
 }

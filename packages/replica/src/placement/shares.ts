@@ -97,9 +97,10 @@ export class Shares {
   begin(share: Share): number {
     const ask = this.#nextAsk++;
     const { to, partitions, request } = share;
+    const { slices } = this.#turn;
     this.#open.set(ask, { ...share, count: 0, heardMs: this.#turn.now.monoMs });
     if (to === this.#turn.options.node) this.#own.push({ ...share, ask });
-    else this.#turn.send(to, { kind: 'ask', ask, partitions, request });
+    else this.#turn.send(to, { kind: 'ask', ask, partitions: partitions.map((id) => slices.numberOf(id)), request });
     return ask;
   }
 
@@ -134,9 +135,12 @@ export class Shares {
   receive(from: NodeId, message: PeerMessage): message is ShareMessage {
     switch (message.kind) {
       case 'ask': {
-        const { ask, partitions } = message;
+        const { ask } = message;
         if (this.#handles.has(nameOf(from, ask))) return true;
-        this.#serve(from, { ask, partitions, request: message.request as ClientRequest });
+        const partitions = message.partitions.flatMap((number) => this.#turn.slices.idOf(number) ?? []);
+        // One of the two nodes has not heard of a split.
+        if (partitions.length < message.partitions.length) this.#tell(from, ask, null);
+        else this.#serve(from, { ask, partitions, request: message.request as ClientRequest });
         return true;
       }
       case 'asked':
@@ -155,10 +159,11 @@ export class Shares {
     for (const [handle, { from }] of [...this.#served]) if (from === node) this.#drop(handle);
   }
 
-  /** The partition is here no more: whoever has a share in it is to ask elsewhere. */
-  partitionGone(partition: PartitionId): void {
+  /** The partition is here no more: whoever has a share in it is to ask elsewhere. null: one has split, and all are to ask anew. */
+  partitionGone(partition: PartitionId | null): void {
+    if (partition === null) for (const { ask } of this.#own.splice(0)) this.#ended(ask, false);
     for (const [handle, { from, ask, partitions }] of [...this.#served]) {
-      if (!partitions.includes(partition)) continue;
+      if (partition !== null && !partitions.includes(partition)) continue;
       this.#drop(handle);
       this.#tell(from, ask, { answer: null, count: goneCount, seen: [] });
     }
@@ -198,7 +203,7 @@ export class Shares {
     const served = this.#served.get(handle);
     if (served === undefined) return;
     const { from, ask, request } = served;
-    const partitions = shownBy(request, served.partitions, this.#turn.options);
+    const partitions = shownBy(request, served.partitions, this.#turn);
     served.toldMs = this.#turn.now.monoMs;
     served.count++;
     if (answer.kind !== 'watch') this.#drop(handle);

@@ -1,4 +1,4 @@
-import { partitionOf, type Answer, type ClientRequest } from '@skerry/api';
+import type { Answer, ClientRequest } from '@skerry/api';
 import type { PartitionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Asking } from '../turn/asking.ts';
@@ -50,9 +50,8 @@ export class ShownHere {
 
   /** A ticket names no keys; the result that it stands for does. */
   #shownBy(request: ClientRequest, { results }: Extract<Answer, { kind: 'txn' }>): readonly PartitionId[] {
-    const { options } = this.#turn;
     return request.operation.kind === 'txn'
-      ? shownBy(request, [], options)
-      : results.map(({ key }) => partitionOf(key, options.partitionCount));
+      ? shownBy(request, [], this.#turn)
+      : results.map(({ key }) => this.#turn.slices.partitionOf(key));
   }
 }

@@ -153,7 +153,7 @@ class ListPart {
   /** Looks at some more. */
   step(): void {
     const { prefix } = this.#operation;
-    const { state, turn } = this.#partition;
+    const { state } = this.#partition;
     const end = prefixEnd(prefix);
     const isInside = this.#after !== '' && compareText(this.#after, prefix) >= 0;
     const range = {
@@ -164,7 +164,7 @@ class ListPart {
     let at = 0;
     let count = 0;
     let bytes = 0;
-    for (const { key: storageKey, value } of turn.store.scan(range)) {
+    for (const { key: storageKey, value } of state.keyRecords(range)) {
       const key = storageKey.slice(state.keys.userFrom.length);
       while (at < pending.length && !this.#isFull && compareText(pending[at] as string, key) < 0)
         this.#addView(pending[at++] as string);
@@ -196,8 +196,8 @@ class ListPart {
   #pendingKeys(): readonly string[] {
     if (this.#operation.consistent) return [];
     const { prefix } = this.#operation;
-    const { pending, readAhead } = this.#partition;
-    const overlaid = new Set([...pending.keysWith(prefix), ...readAhead.keysWith(prefix)]);
+    const { pending, readAhead, state } = this.#partition;
+    const overlaid = new Set([...pending.keysWith(prefix), ...readAhead.keysWith(prefix)].filter(state.owns));
     return [...overlaid].filter((key) => this.#after === '' || compareText(key, this.#after) > 0).sort(compareText);
   }
 

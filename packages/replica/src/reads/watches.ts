@@ -1,16 +1,17 @@
-import type { PartitionId, RegionId } from '@skerry/base';
+import type { PartitionId } from '@skerry/base';
 import { stampToText, valueStamp, type Value } from '@skerry/crdt';
 import { prefixEnd } from '../store/keys.ts';
 import type { Partition } from '../partition.ts';
 import { PrefixTable } from './prefix-table.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
-import { contentBytes, partitionOf, type Answer, type ControlOperation, type WatchEvent } from '@skerry/api';
+import { contentBytes, type Answer, type ControlOperation, type WatchEvent } from '@skerry/api';
 import { decodeChanges, resolveChange, type Change } from '../state/feed.ts';
 import { decodeKeyRecord } from '../state/key-record.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
 import { split, viewOf } from '../state/view.ts';
+import { formatCursor, parseCursor, type CursorPositions } from './cursors.ts';
 
 /** A change of which the value is read when it is told. */
 interface Typed {
@@ -35,13 +36,13 @@ interface Watcher {
   /** It hears of these partitions alone; null: of all. */
   readonly scope: ReadonlySet<PartitionId> | null;
   /** By partition: changes of entries up to here were sent, or are in `news`. */
-  readonly positions: number[];
+  readonly positions: CursorPositions;
   news: News[];
   newsBytes: number;
   /** The feed has changes after `positions` that are not in `news`; new ones join them there. */
   behind: boolean;
   /** Sending the current state: where in it, as (partition, key); null: following the changes. */
-  reset: { partition: number; after: string; isTold: boolean; readonly startedAt: readonly number[] } | null;
+  reset: { partition: number; after: string; isTold: boolean; readonly startedAt: Readonly<CursorPositions> } | null;
 }
 
 /** What a watcher is told whose state was told in part, and has to be told anew. */
@@ -88,11 +89,8 @@ export class Watches {
     { key, prefix, cursor }: { key: string; prefix: boolean; cursor: string | null },
     scope: ReadonlySet<PartitionId> | null = null,
   ): boolean {
-    const applied = this.#partitions.map((partition) => partition.state.applied);
-    const positions =
-      cursor === null || cursor === ''
-        ? [...applied]
-        : parseCursor(cursor, this.#turn.options.region, this.#partitions.length);
+    const { options, slices } = this.#turn;
+    const positions = cursor === null || cursor === '' ? this.#applied() : parseCursor(cursor, options.region, slices);
     if (positions === null) return false;
     const watcher: Watcher = {
       handle,
@@ -118,18 +116,31 @@ export class Watches {
     return true;
   }
 
-  /** Ends the watches that hear of this partition, which is here no more. Each can go on elsewhere from where it was. */
-  takeOf(partition: PartitionId): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
-    const { partitionCount, region } = this.#turn.options;
+  /**
+   * Ends the watches that hear of this partition, which is here no more; null: all, as one has split. Each can go on from where it was.
+   */
+  takeOf(partition: PartitionId | null): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
+    const { options, slices } = this.#turn;
     return [...this.#byHandle.values()].flatMap((watcher) => {
       const { handle, key, prefix, reset, positions, scope } = watcher;
-      if (scope?.has(partition) === false || (!prefix && partitionOf(key, partitionCount) !== partition)) return [];
+      if (partition !== null && (scope?.has(partition) === false || (!prefix && slices.partitionOf(key) !== partition)))
+        return [];
       if (this.#endBroken(watcher)) return [];
       this.stop(handle);
       // What is in `news` was not sent, and stands in the feed.
-      const cursor = reset === null ? formatCursor(region, positions) : '';
+      const cursor = reset === null ? formatCursor(options.region, positions, slices) : '';
       return [{ handle, operation: { kind: 'watch' as const, key, prefix, cursor } }];
     });
+  }
+
+  /** Before a partition splits: whoever has heard all of the whole goes on in the halves without a new state. */
+  tellAll(): void {
+    for (const watcher of this.#byHandle.values()) {
+      if (watcher.reset !== null || watcher.behind) continue;
+      // The node that joins several watches into one knows of each no more than it was told.
+      if (watcher.news.length > 0 || watcher.scope !== null) this.#send(watcher, eventsIn(watcher.news));
+      else this.#passApplied(watcher);
+    }
   }
 
   stop(handle: RequestHandle): void {
@@ -227,7 +238,8 @@ export class Watches {
     const answer: WatchPage = {
       kind: 'watch',
       events,
-      cursor: watcher.reset === null ? formatCursor(this.#turn.options.region, watcher.positions) : '',
+      cursor:
+        watcher.reset === null ? formatCursor(this.#turn.options.region, watcher.positions, this.#turn.slices) : '',
       ...(reset === undefined ? {} : { reset }),
       ...(watcher.behind && reset === undefined ? { more: true as const } : {}),
     };
@@ -241,7 +253,12 @@ export class Watches {
   }
 
   #partitionsOf(watcher: Watcher): readonly Partition[] {
-    return watcher.scope === null ? this.#partitions : this.#partitions.filter((one) => isMeant(watcher, one));
+    const isAll = watcher.scope === null && !this.#turn.slices.isSplit;
+    return isAll ? this.#partitions : this.#partitions.filter((one) => isMeant(watcher, one));
+  }
+
+  #applied(): CursorPositions {
+    return this.#partitions.map(({ id, state }) => (this.#turn.slices.has(id) ? state.applied : null));
   }
 
   #beginReset(watcher: Watcher): void {
@@ -251,7 +268,7 @@ export class Watches {
       partition: 0,
       after: '',
       isTold: false,
-      startedAt: this.#partitions.map((partition) => partition.state.applied),
+      startedAt: this.#applied(),
     };
     this.#due.add(watcher);
   }
@@ -337,7 +354,6 @@ export class Watches {
       if (watcher.reset !== null) return;
     }
     if (newest.size > 0) watcher.news.push({ told: [...newest.values()], bytes: 0 });
-    this.#passApplied(watcher);
   }
 
   /** What the watcher is to hear of a partition after its position; null, and the watcher starts over, if that is gone. */
@@ -359,11 +375,11 @@ export class Watches {
     from: number,
     { key, prefix }: Watcher,
   ): Iterable<{ readonly index: number; readonly changes: readonly Change[] }> {
-    const { keys, applied } = partition.state;
+    const { keys, applied, owns } = partition.state;
     const range = { from: keys.feed(from), to: keys.feed(Math.max(from, applied + 1)) };
     for (const record of this.#turn.store.scan(range)) {
-      const changes = decodeChanges(record.value).filter((change) =>
-        prefix ? change.key.startsWith(key) : change.key === key,
+      const changes = decodeChanges(record.value).filter(
+        (change) => (prefix ? change.key.startsWith(key) : change.key === key) && owns(change.key),
       );
       if (changes.length === 0) continue;
       const index = Number.parseInt(record.key.slice(-12), 16);
@@ -403,7 +419,7 @@ function readPage(
   let last = after;
   let count = 0;
   let bytes = 0;
-  for (const { key: storageKey, value } of partition.turn.store.scan(range)) {
+  for (const { key: storageKey, value } of partition.state.keyRecords(range)) {
     if (count > 0 && bytes >= bytesMax) return { events, after: last, bytes, isLast: false };
     count++;
     bytes += storageKey.length + value.length;
@@ -420,8 +436,8 @@ function toEvent(partition: Partition, { key, value, stamp, typed }: Change): Wa
   return eventOf(key, partition.state.read(key)?.value ?? null) ?? { key, value: null, version: stampToText(stamp) };
 }
 
-function isMeant({ scope }: Watcher, { id }: Partition): boolean {
-  return scope === null || scope.has(id);
+function isMeant({ scope }: Watcher, { id, turn }: Partition): boolean {
+  return scope === null ? turn.slices.has(id) : scope.has(id);
 }
 
 function forgetNews(watcher: Watcher): void {
@@ -462,17 +478,4 @@ function shownNow(told: Typed): WatchEvent | null {
 function eventOf(key: string, value: Value | null): WatchEvent | null {
   const view = viewOf(value);
   return value === null || view === null ? null : { key, version: stampToText(valueStamp(value)), ...split(view) };
-}
-
-/** `REGION:INDEX.INDEX…`: indices mean something in the region that counted them alone. */
-export function formatCursor(region: RegionId, positions: readonly number[]): string {
-  return `${region}:${positions.map((position) => position.toString(36)).join('.')}`;
-}
-
-export function parseCursor(cursor: string, region: RegionId, count: number): number[] | null {
-  const [name, indices, ...rest] = cursor.split(':');
-  const parts = (indices ?? '').split('.');
-  if (name !== region || rest.length > 0) return null;
-  if (parts.length !== count || !parts.every((part) => /^[0-9a-z]{1,10}$/.test(part))) return null;
-  return parts.map((part) => Number.parseInt(part, 36));
 }

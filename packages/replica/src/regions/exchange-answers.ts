@@ -120,7 +120,7 @@ function readKeys(
   let scanned = 0;
   let bytes = 0;
   const from = after === '' ? keys.userFrom : `${keys.user(after)}\0`;
-  for (const { key: storageKey, value } of partition.turn.store.scan({ from, to: keys.userTo })) {
+  for (const { key: storageKey, value } of partition.state.keyRecords({ from, to: keys.userTo })) {
     const key = storageKey.slice(keys.userFrom.length);
     const record = decodeKeyRecord(value);
     if (buckets.has(bucketOf(key)) || isTombstone(record.value))

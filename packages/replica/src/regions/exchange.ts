@@ -389,7 +389,7 @@ function ownKeys(
     from: after === '' ? keys.userFrom : `${keys.user(after)}\0`,
     to: until === null ? keys.userTo : `${keys.user(until)}\0`,
   };
-  return Array.from(partition.turn.store.scan(range), ({ key, value }) => ({
+  return Array.from(partition.state.keyRecords(range), ({ key, value }) => ({
     key: key.slice(keys.userFrom.length),
     value,
   })).flatMap(({ key, value }) =>

@@ -8,6 +8,7 @@ import type { LogBatch } from '../ports/link.ts';
 import type { Heard } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
 import { gatherCount, gatherMs } from './outlets.ts';
+import { linkNumberOf } from './link-number.ts';
 
 /**
  * Entries and bytes of one origin proposed and not applied. All of them may be applied in one turn, which must stay well
@@ -86,10 +87,10 @@ export class Intake {
   }
 
   clear(): void {
-    const { turn, id } = this.#partition;
+    const { turn } = this.#partition;
     if (turn.options.linkHasLog) {
       for (const { origin, region } of this.#sources.values())
-        turn.link.subscribe({ partition: id, origin: { origin, region }, from: null });
+        turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: null });
     }
     this.#sources.clear();
   }
@@ -243,7 +244,7 @@ export class Intake {
   }
 
   #open(origin: ReplicaId, region: RegionId): void {
-    const { turn, id, state } = this.#partition;
+    const { turn, state } = this.#partition;
     const applied = state.regions.received(origin);
     const { monoMs } = turn.now;
     this.#sources.set(origin, {
@@ -268,7 +269,7 @@ export class Intake {
     const isIn = outSince === null || (told !== undefined && compareStamps(told.reseededFor, outSince) >= 0);
     const isCurrent = told?.origin === origin && isIn;
     if (turn.options.linkHasLog && isCurrent)
-      turn.link.subscribe({ partition: id, origin: { origin, region }, from: applied + 1 });
+      turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: applied + 1 });
   }
 
   #restartAt(source: Source, applied: number): void {

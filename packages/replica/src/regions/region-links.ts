@@ -15,8 +15,9 @@ import { Exchange } from './exchange.ts';
 import { featuresLog } from '../state/features.ts';
 import { Heard } from './heard.ts';
 import { Intake } from './intake.ts';
-import { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './link-message.ts';
+import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
 import { Outlets } from './outlets.ts';
+import { linkNumberOf } from './link-number.ts';
 
 const retainEveryMs = 500;
 const reconcileEveryMs = 200;
@@ -147,6 +148,7 @@ export class RegionLinks {
       return;
     }
     const { state, isLeader } = this.#partition;
+    if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
     if (message.kind === 'heartbeat') return this.#onHeartbeat(from, message, frame);
     if (message.kind === 'pull' && message.origin === featuresLog) {
       this.agreements.heard(from, message.from);
@@ -184,7 +186,7 @@ export class RegionLinks {
   }
 
   batch(batch: LogBatch): void {
-    if (this.#partition.isLeader) this.intake.batch(batch);
+    if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition)) this.intake.batch(batch);
   }
 
   published(origin: ReplicaId, last: number): void {
@@ -250,7 +252,7 @@ export class RegionLinks {
   }
 
   #send(to: RegionId, message: LinkMessage): void {
-    this.#partition.turn.link.send(to, encodeLinkFrame(this.#partition.id, message));
+    this.#partition.turn.link.send(to, encodeLinkFrame(linkNumberOf(this.#partition), message));
   }
 
   #heartbeat(to: RegionId): void {
@@ -434,7 +436,7 @@ export class RegionLinks {
   }
 
   #publish(): void {
-    const { state, turn, id } = this.#partition;
+    const { state, turn } = this.#partition;
     const { header } = state;
     const own = header.origins.get(header.origin);
     if (own === undefined) return;
@@ -446,7 +448,7 @@ export class RegionLinks {
       if (entries.length === 0) return;
       this.#offered += entries.length;
       turn.link.publish({
-        partition: id,
+        partition: linkNumberOf(this.#partition),
         region: turn.options.region,
         origin: header.origin,
         first,

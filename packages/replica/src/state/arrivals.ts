@@ -7,6 +7,7 @@ import type { Place } from './own-log.ts';
 import { decodeRegionEntry, type RegionEntry } from './region-entry.ts';
 import type { Values } from './values.ts';
 import { isAsNew, type Whole, type Written } from './whole.ts';
+import { ownPartOf } from './own-part.ts';
 
 /** An entry that is kept back. */
 interface Kept extends Place {
@@ -20,6 +21,7 @@ interface ArrivalsParts {
   readonly store: StagedStore;
   readonly header: StateHeader;
   readonly values: Values;
+  readonly owns: (key: string) => boolean;
   /** Nothing is kept back of a log that has ended: the rest of its transactions may never come. */
   readonly isEnded: (origin: ReplicaId) => boolean;
 }
@@ -36,6 +38,7 @@ export class Arrivals {
   /** Numbers of the entries that touch a key, in their order. */
   readonly #lines: Map<string, number[]> = new Map();
   readonly #byName: Map<string, Kept> = new Map();
+  readonly #freed: Kept[];
   #news: Whole[] = [];
   #settled: { dot: Dot; key: string }[] = [];
 
@@ -45,8 +48,19 @@ export class Arrivals {
     for (const { key, value } of parts.store.scan(range)) {
       const [origin = '', sequence = ''] = key.slice(range.from.length).split('/');
       const place = { origin: Number.parseInt(origin, 16) as ReplicaId, sequence: Number.parseInt(sequence, 16) };
-      this.#keep(place, decodeRegionEntry(value.slice()));
+      this.#keep(place, this.#entryOf(place, value.slice()));
     }
+    const all = [...this.#logs.values()].flatMap((log) => [...log.values()]);
+    this.#freed = all.filter((kept) => kept.whole === undefined && this.#isFirst(kept));
+  }
+
+  /** Some were kept back for keys that have gone to another partition since. */
+  get hasFreed(): boolean {
+    return this.#freed.length > 0;
+  }
+
+  letInFreed(): void {
+    if (this.hasFreed && this.#parts.header.reseeding === null) this.#letIn(this.#freed.splice(0));
   }
 
   get isEmpty(): boolean {
@@ -88,7 +102,7 @@ export class Arrivals {
 
   /** The next entry of a log. */
   take(at: Place, bytes: Uint8Array, isEnded: boolean): void {
-    const entry = decodeRegionEntry(bytes);
+    const entry = this.#entryOf(at, bytes);
     if (isEnded && !this.isEmpty) this.letInAll(at.origin);
     const isBehind = (): boolean => entry.effects.some(({ key }) => this.#lines.has(lineOf(at.origin, key)));
     if (isEnded || (entry.whole === undefined && (this.isEmpty || !isBehind()))) return this.#apply(at, entry, isEnded);
@@ -149,7 +163,7 @@ export class Arrivals {
       const bytes = this.#parts.store.get(this.#key(one));
       if (bytes === undefined || this.#logs.get(one.origin)?.get(one.sequence) !== one) continue;
       const freed = this.#remove(one);
-      this.#apply(one, decodeRegionEntry(bytes.slice()), this.#parts.isEnded(one.origin));
+      this.#apply(one, this.#entryOf(one, bytes.slice()), this.#parts.isEnded(one.origin));
       due.push(...freed.filter((next) => this.#isDue(next)));
     }
   }
@@ -159,6 +173,12 @@ export class Arrivals {
     const region = header.origins.get(at.origin)?.region;
     if (region === undefined) return;
     for (const dot of values.applyRemote(entry, at, { region, isEnded })) this.#settled.push(dot);
+  }
+
+  #entryOf(at: Place, bytes: Uint8Array): RegionEntry {
+    const { header, owns } = this.#parts;
+    const entry = decodeRegionEntry(bytes);
+    return header.split.modulus === 0 ? entry : ownPartOf(entry, at, owns);
   }
 
   #next(origin: ReplicaId): Kept | undefined {

@@ -172,6 +172,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       txn: {
         id,
         home: partitionId(2),
+        plan: 0,
         compares: [{ kind: 'value', key: 'k', equals: text('v') }],
         then: [{ kind: 'set', key: 'l', value: text('w'), lease: 'l' }],
         otherwise: [{ kind: 'get', key: 'l' }],
@@ -193,7 +194,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     {
       kind: 'txnDecide',
       id,
-      txn: { id, home: partitionId(2), compares: [], then: [], otherwise: [], places: [], readBytesMax: 0 },
+      txn: { id, home: partitionId(2), plan: 0, compares: [], then: [], otherwise: [], places: [], readBytesMax: 0 },
       votes: [],
     },
     {
@@ -202,6 +203,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       txn: {
         id,
         home: partitionId(2),
+        plan: 0,
         compares: [],
         then: [{ kind: 'letIn', name: 'n', key: 'k', deleted: false, stamp: stamp(12), isLate: true }],
         otherwise: [],
@@ -212,17 +214,21 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     },
   ],
   txnAsk: [{ kind: 'txnAsk', id, holders: [partitionId(0), partitionId(300)] }],
-  txnEnd: [{ kind: 'txnEnd', id, name: { id, home: partitionId(2) }, end: 'otherwise' }],
+  txnEnd: [{ kind: 'txnEnd', id, name: { id, home: partitionId(2), plan: 0 }, end: 'otherwise' }],
   txnEndWhole: [
     {
       kind: 'txnEndWhole',
       id,
-      name: { id, home: partitionId(2) },
+      name: { id, home: partitionId(2), plan: 0 },
       end: 'then',
       whole: { name: 'n', writes: [{ key: 'k', deleted: true, stamp: stamp(12) }] },
     },
   ],
-  txnEnded: [{ kind: 'txnEnded', id, name: { id, home: partitionId(2) }, partition: partitionId(0) }],
+  txnEnded: [{ kind: 'txnEnded', id, name: { id, home: partitionId(2), plan: 0 }, partition: partitionId(0) }],
+  txnAskOf: [{ kind: 'txnAskOf', name: { id, home: partitionId(2), plan: 3 }, holders: [partitionId(300)] }],
+  partitionsWanted: [{ kind: 'partitionsWanted', count: 8 }],
+  splitBegin: [{ kind: 'splitBegin', modulus: 4 }],
+  splitClose: [{ kind: 'splitClose', modulus: 4 }],
 };
 
 const results: readonly CommandResult[] = [

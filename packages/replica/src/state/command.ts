@@ -9,6 +9,7 @@ import { placement, type PlacementCommand } from './commands/placement.ts';
 import { promotions, type PromoteCommand } from './commands/promote.ts';
 import { regions, type RegionCommand } from './commands/regions.ts';
 import { spanning, type SpanningCommand } from './commands/spanning.ts';
+import { splits, type SplitCommand } from './commands/split.ts';
 import { transactions, type TxnCommand } from './commands/txn.ts';
 import { writes, type WriteCommand } from './commands/writes.ts';
 import type { ChangeType, Changes, WriteType, Writes } from './machine.ts';
@@ -25,7 +26,8 @@ type ChangingCommand =
   | RegionCommand
   | ExchangeCommand
   | PlacementCommand
-  | SpanningCommand;
+  | SpanningCommand
+  | SplitCommand;
 
 /** What the log carries: deterministic input of the state machine. `commands/` has each with its bytes and what it does. */
 export type Command = AnsweredCommand | ChangingCommand;
@@ -41,6 +43,7 @@ const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
   ...exchange,
   ...placement,
   ...spanning,
+  ...splits,
 };
 
 interface Known {

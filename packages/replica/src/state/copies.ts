@@ -84,7 +84,7 @@ export class Copies {
 
   /** True if a pending write is what its node made of it: no copy of it is settled, nor was one of any other. */
   isAsWritten({ client, sequence }: WriteName): boolean {
-    return this.#aliases.isEmpty && this.#sessions.find(client)?.done.has(sequence) !== true;
+    return this.#aliases.isEmpty && this.#sessions.fateOf({ client, sequence }) === null;
   }
 
   /** What the pending writes of one key, in order, come to on `committed`: each write once, whatever copies of it there are. */
@@ -98,7 +98,7 @@ export class Copies {
     const ops: Operation[] = [];
     for (const { write, client, sequence } of held) {
       const name = `${client}:${sequence}`;
-      const isDone = this.#sessions.find(client)?.done.has(sequence) === true;
+      const isDone = this.#sessions.fateOf({ client, sequence }) !== null;
       const copy = here.get(name);
       const first = copy?.dot ?? (isDone ? (this.#receipts.firstOf({ client, sequence })?.dot ?? null) : null);
       if (first !== null && !equalDots(first, write.op.dot)) {

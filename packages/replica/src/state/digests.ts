@@ -60,6 +60,17 @@ export class Digests {
     this.#dirty.add(Math.floor(bucket / pageBuckets));
   }
 
+  /** The values that `part` sums up have gone. */
+  subtract(part: Digests): void {
+    part.#sums.forEach((half, at) => {
+      if (half === 0) return;
+      this.#sums[at] = (this.#sums[at] as number) - half;
+      this.#dirty.add(Math.floor(at / 2 / pageBuckets));
+    });
+    this.#rootHigh = (this.#rootHigh - part.#rootHigh) >>> 0;
+    this.#rootLow = (this.#rootLow - part.#rootLow) >>> 0;
+  }
+
   /** All sums, as {@link differing} takes them. */
   encode(): Uint8Array {
     const writer = new ByteWriter(bucketCount * 8);
@@ -80,8 +91,14 @@ export class Digests {
     return buckets;
   }
 
-  save(): void {
+  /** `isNew`: nothing is stored yet, so a page without sums need not be. */
+  save({ isNew }: { readonly isNew: boolean } = { isNew: false }): void {
     for (const page of this.#dirty) {
+      if (
+        isNew &&
+        this.#sums.subarray(page * pageBuckets * 2, (page + 1) * pageBuckets * 2).every((half) => half === 0)
+      )
+        continue;
       const writer = new ByteWriter(pageBuckets * 8);
       for (let i = 0; i < pageBuckets * 2; i++) writer.u32(this.#sums[page * pageBuckets * 2 + i] as number);
       this.#store.defer(this.#keys.digestPage(page), writer.finish());

@@ -14,7 +14,15 @@ export const features: readonly string[] = [
   'handOff',
   'zones',
   'txnAbroad',
+  'split',
+  'gossip',
 ];
+
+/** Nodes tell each other who lives. */
+export const gossipFeature = 'gossip';
+
+/** Partitions split in two. */
+export const splitFeature = 'split';
 
 /** Transactions over several partitions. */
 export const spanningFeature = 'spanningTxn';

@@ -74,7 +74,8 @@ const full: StateHeader = {
   reseededFor: stamp(7),
   takenAway: takenAway(5, 9),
   exchangedTombstones: 20,
-  features: new Set(['x', 'y']),
+  features: new Set(['x', 'y', 'split']),
+  split: { modulus: 32, stage: 'closes', wanted: 64, cuts: [{ modulus: 22, index: 23, term: 24 }], leaseOrder: 25 },
 };
 
 /** A context has no fields that a comparison would see. */

@@ -4,6 +4,7 @@ import {
   DecodeError,
   replicaId,
   type NodeId,
+  type PartitionId,
   type RegionId,
   type ReplicaId,
 } from '@skerry/base';
@@ -29,6 +30,7 @@ import {
 import type { OriginState } from './region-log.ts';
 import { positionsLayout, regionLayout, type RegionRecord } from './region-record.ts';
 import { TakenAway, takenAwayLayout } from './taken-away.ts';
+import { hasKey } from './slice.ts';
 
 /** What the state's header says of its graves. */
 export interface GraveFacts {
@@ -87,7 +89,42 @@ export interface StateHeader {
   graves: GraveFacts;
   /** Those in use here (see `features.ts`). */
   features: ReadonlySet<string>;
+  split: SplitFacts;
 }
+
+/**
+ * - copies: each holder copies the half that is to go.
+ * - closes: no transaction over several partitions is prepared any more; those that are have to end.
+ * - due: the entry at `applied` has split it. No further one is applied before the halves are apart.
+ */
+const splitStages = ['none', 'copies', 'closes', 'due'] as const;
+
+interface Cut {
+  readonly modulus: number;
+  readonly index: number;
+  readonly term: number;
+}
+
+export interface SplitFacts {
+  /** Of the partition's slice (see `slice.ts`); 0: it never began to split. */
+  readonly modulus: number;
+  readonly stage: (typeof splitStages)[number];
+  /** Of partition 0: the region is to have so many partitions; 0: nobody has asked for more. */
+  readonly wanted: number;
+  /** The entries at which slices split that this one comes of. */
+  readonly cuts: readonly Cut[];
+  /** Of a root: counts the leases that were granted and revoked, for the rest of its family. */
+  readonly leaseOrder: number;
+}
+
+const neverSplit: SplitFacts = { modulus: 0, stage: 'none', wanted: 0, cuts: [], leaseOrder: 0 };
+const splitLayout = record<SplitFacts>({
+  modulus: count,
+  stage: oneOf('stage of a split', splitStages),
+  wanted: count,
+  cuts: list(record<Cut>({ modulus: count, index: count, term: count })),
+  leaseOrder: count,
+});
 
 /**
  * - waits: the own state is whole, and about to be replaced.
@@ -138,12 +175,13 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
     exchangedTombstones: 0,
     graves: { count: 0, floor: stampZero },
     features: new Set(),
+    split: neverSplit,
   };
 }
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });
 
-const layout: Field<Omit<StateHeader, 'features'>> = record<Omit<StateHeader, 'features'>>({
+const layout: Field<Omit<StateHeader, 'features' | 'split'>> = record<Omit<StateHeader, 'features' | 'split'>>({
   applied: count,
   term: count,
   config: { write: encodeConfigState, read: decodeConfigState },
@@ -201,6 +239,7 @@ export function encodeHeader(header: StateHeader): Uint8Array {
   const { features } = header;
   layout.write(writer.u8(features.size === 0 ? version : versionWithFeatures), header);
   if (features.size > 0) featureList.write(writer, [...features]);
+  if (features.has('split')) splitLayout.write(writer, header.split);
   return writer.finish();
 }
 
@@ -210,6 +249,13 @@ export function decodeHeader(bytes: Uint8Array): StateHeader {
   if (found !== version && found !== versionWithFeatures) throw new DecodeError(`state header of version ${found}`);
   const header = layout.read(reader);
   const features = new Set(found === version ? [] : featureList.read(reader));
+  const split = features.has('split') ? splitLayout.read(reader) : neverSplit;
   reader.end();
-  return { ...header, features };
+  return { ...header, features, split };
+}
+
+/** The keys of a partition in this state. */
+export function ownerOf(partition: PartitionId, { split: { modulus } }: StateHeader): (key: string) => boolean {
+  const slice = { id: partition, modulus };
+  return modulus === 0 ? () => true : (key) => hasKey(slice, key);
 }

@@ -54,7 +54,7 @@ function made(): { memory: Memory; records: KeyRecords; save: () => void } {
     memory.flushOne();
     store.durable(batch.id);
   };
-  return { memory, records: new KeyRecords(keys, store), save };
+  return { memory, records: new KeyRecords(keys, store, () => true), save };
 }
 
 /** A storage in which the tree has `a`. */
@@ -68,7 +68,7 @@ function treeWith(record: KeyRecord): Memory {
 describe('the records of keys', () => {
   it('are read from storage once, and not again for a while', () => {
     const memory = treeWith(recordOf('1'));
-    const records = new KeyRecords(keys, new StagedStore(memory));
+    const records = new KeyRecords(keys, new StagedStore(memory), () => true);
     expect([textOf(records.read('a')), textOf(records.read('a'))]).toEqual(['1', '1']);
     expect(memory.gets).toBe(1);
   });
@@ -99,14 +99,14 @@ describe('the records of keys', () => {
       })),
     );
     memory.flushOne();
-    const records = new KeyRecords(keys, new StagedStore(memory));
+    const records = new KeyRecords(keys, new StagedStore(memory), () => true);
     for (let round = 0; round < 2; round++) for (let i = 0; i < 90; i++) records.read(`k${i}`);
     expect(memory.gets).toBeGreaterThan(100);
   });
 
   it('do not change when storage reuses its memory', () => {
     const memory = treeWith(recordOf('1'));
-    const records = new KeyRecords(keys, new StagedStore(memory));
+    const records = new KeyRecords(keys, new StagedStore(memory), () => true);
     records.read('a');
     memory.get(keys.user('a'))?.fill(0);
     expect(textOf(records.read('a'))).toBe('1');

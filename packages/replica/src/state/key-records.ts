@@ -16,6 +16,7 @@ const entryBytes = 128;
 export class KeyRecords {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
+  readonly #owns: (key: string) => boolean;
   #younger: Map<string, Uint8Array> = new Map();
   #older: Map<string, Uint8Array> = new Map();
   #youngerBytes = 0;
@@ -24,7 +25,8 @@ export class KeyRecords {
   #lastKey = '';
   #lastName: string;
 
-  constructor(keys: StateKeys, store: StagedStore) {
+  constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
+    this.#owns = owns;
     this.#keys = keys;
     this.#store = store;
     this.#lastName = keys.user('');
@@ -53,6 +55,7 @@ export class KeyRecords {
   }
 
   #bytesOf(key: string): Uint8Array | null {
+    if (!this.#owns(key)) return null;
     const held = this.#store.getHeld(this.#nameOf(key));
     return held === undefined ? (this.#younger.get(key) ?? this.#recall(key)) : held;
   }

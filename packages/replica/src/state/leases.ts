@@ -6,16 +6,20 @@ interface Lease {
   readonly ttlMs: number;
   /** In cluster time. */
   readonly expiresMs: number;
+  /** Of its grant, see `lease-order.ts`; 0: it had none. */
+  readonly order: number;
 }
 
 /** Leases of one partition: times in cluster time, which stands still while there is no leader, so none ends early. */
 export class Leases {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
+  readonly #owns: (key: string) => boolean;
   /** No lease ends before this cluster time; found again after it has passed. */
   #nextExpiryMs: number | null = null;
 
-  constructor(keys: StateKeys, store: StagedStore) {
+  constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
+    this.#owns = owns;
     this.#keys = keys;
     this.#store = store;
   }
@@ -24,15 +28,16 @@ export class Leases {
     const record = this.#store.get(this.#keys.lease(lease));
     if (record === undefined) return null;
     const reader = new ByteReader(record);
-    return { ttlMs: reader.varint(), expiresMs: reader.u48() };
+    return { ttlMs: reader.varint(), expiresMs: reader.u48(), order: reader.remaining > 0 ? reader.varint() : 0 };
   }
 
   /** Makes the lease or lengthens it to `ttlMs` from now. */
-  extend(lease: string, ttlMs: number, clusterMs: number): void {
+  extend(lease: string, { ttlMs, order }: Pick<Lease, 'ttlMs' | 'order'>, clusterMs: number): void {
     const old = this.find(lease);
     if (old !== null) this.#store.deferDelete(this.#keys.leaseExpiry(old.expiresMs, lease));
     const expiresMs = clusterMs + ttlMs;
-    this.#store.defer(this.#keys.lease(lease), new ByteWriter(16).varint(ttlMs).u48(expiresMs).finish());
+    const writer = new ByteWriter(16).varint(ttlMs).u48(expiresMs);
+    this.#store.defer(this.#keys.lease(lease), (order === 0 ? writer : writer.varint(order)).finish());
     this.#store.defer(this.#keys.leaseExpiry(expiresMs, lease), new Uint8Array(0));
     if (this.#nextExpiryMs !== null && expiresMs < this.#nextExpiryMs) this.#nextExpiryMs = expiresMs;
   }
@@ -48,8 +53,12 @@ export class Leases {
   /** At most `limit` of them. */
   keysOf(lease: string, limit: number = Number.POSITIVE_INFINITY): string[] {
     const from = this.#keys.leaseKeysFrom(lease);
-    const range = { from, to: this.#keys.leaseKeysTo(lease), limit };
-    return Array.from(this.#store.scan(range), ({ key }) => key.slice(from.length));
+    const found: string[] = [];
+    for (const record of limit > 0 ? this.#store.scan({ from, to: this.#keys.leaseKeysTo(lease) }) : []) {
+      const key = record.key.slice(from.length);
+      if (this.#owns(key) && found.push(key) >= limit) break;
+    }
+    return found;
   }
 
   /** Those whose names begin with `mark`, which sorts behind all that names are made of otherwise. */

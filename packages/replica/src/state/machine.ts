@@ -45,8 +45,12 @@ export interface Machine {
   readonly regions: Regions;
   readonly spanning: Spanning;
   readonly outcome: Outcome;
+  /** False: the key has gone to another partition by a split. */
+  readonly owns: (key: string) => boolean;
   /** The session, made when it is new; null if it may be one that was forgotten. */
   sessionOf(id: CommandId, horizonMs: number): Session | null;
+  /** The same under a name that the partitions give: no client could take a new one, so it is never too old. */
+  ownSessionOf(id: CommandId): Session;
   /** What a write came to that is done; null: its client has had the answer. */
   resultOf(session: Session, id: CommandId): CommandResult | null;
 }

@@ -1,11 +1,16 @@
 import { parseReceipt, parseTicket } from '@skerry/api';
-import type { PartitionId, RegionId } from '@skerry/base';
+import type { RegionId } from '@skerry/base';
 import { dotToText, stampToText, type Dot, type Stamp } from '@skerry/crdt';
 import type { CommandId } from './command-id.ts';
+import { meant, rankOf, shown, type Slice } from './slice.ts';
 
-/** The form that `parseReceipt` reads. */
-export function formatReceipt(region: RegionId, partition: PartitionId, dot: Dot): string {
-  return `${region}:${partition}:${dotToText(dot)}`;
+/** The form that `parseReceipt` reads, of a write in this slice. */
+export function formatReceipt(
+  { region, partitionCount: roots }: { readonly region: RegionId; readonly partitionCount: number },
+  slice: Slice,
+  dot: Dot,
+): string {
+  return `${region}:${slice.id % roots}:${dotToText(shown.dot(dot, rankOf(slice, roots)))}`;
 }
 
 /** null: not a receipt of this region. */
@@ -13,10 +18,11 @@ export function ownReceipt(
   text: string,
   region: RegionId,
   partitionCount: number,
-): { partition: number; dot: Dot; dotText: string } | null {
+): { slice: Slice; dot: Dot; dotText: string } | null {
   const receipt = parseReceipt(text);
   if (receipt?.region !== region || receipt.partition >= partitionCount) return null;
-  return { partition: receipt.partition, dot: receipt.dot, dotText: dotToText(receipt.dot) };
+  const dot = meant.dot(receipt.dot);
+  return { slice: meant.slice(receipt.dot, receipt.partition, partitionCount), dot, dotText: dotToText(dot) };
 }
 
 /** null: not a ticket of this region. */

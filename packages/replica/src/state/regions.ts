@@ -36,6 +36,7 @@ export class Regions {
   readonly #values: Values;
   readonly #region: RegionId;
   readonly #isFirst: boolean;
+  readonly #owns: (key: string) => boolean;
 
   constructor({
     header,
@@ -50,8 +51,10 @@ export class Regions {
     values: Values;
     region: RegionId;
     partition: PartitionId;
+    owns: (key: string) => boolean;
   }) {
     this.#isFirst = partition === 0;
+    this.#owns = stored.owns;
     this.#header = header;
     this.#values = values;
     this.#region = region;
@@ -350,7 +353,8 @@ export class Regions {
       for (const { key, op } of entry.effects) {
         if (header.context.has(op.dot)) continue;
         header.replicaRegions.set(op.dot.replica, state.region);
-        this.#values.offer({ key, op }, state.ended);
+        if (this.#owns(key)) this.#values.offer({ key, op }, state.ended);
+        else this.#values.settle(op.dot);
         settled.push({ dot: op.dot, key });
       }
       for (const dot of entry.settled) header.context.add(dot);
@@ -423,7 +427,7 @@ export class Regions {
   #lacking({ key, op }: Effect): Effect[] {
     const { context } = this.#header;
     if (context.has(op.dot)) return [];
-    const left = this.#values.notTaken(op, { key, current: this.#values.read(key) });
+    const left = this.#owns(key) ? this.#values.notTaken(op, { key, current: this.#values.read(key) }) : null;
     if (left === null) context.add(op.dot);
     return left === null || this.#values.buries(key, left) ? [] : [{ key, op: left }];
   }

@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter } from '@skerry/base';
 import { decodeValue, encodeValue, type Dot, type Stamp, type Value } from '@skerry/crdt';
 import type { ReplicaErrorCode } from '@skerry/api';
 import { bool, bytes, count, dot, list, oneOf, optional, record, stamp, text, union, type Field } from './record.ts';
+import type { LeaseOrder } from './lease-order.ts';
 
 /** What a command came to. Kept per (client, sequence) until the client has it, so that a retry gets the same. */
 export type CommandResult =
@@ -10,6 +11,8 @@ export type CommandResult =
   | { readonly kind: 'refused'; readonly value: Uint8Array | null; readonly stamp: Stamp | null }
   | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnResult[] }
   | { readonly kind: 'lease'; readonly ttlMs: number }
+  /** Of a partition that has split: the others of its family are to do the same. `isFound` false: there was nothing to revoke. */
+  | ({ readonly kind: 'leaseOrder'; readonly isFound: boolean } & LeaseOrder)
   /** A write of another type than the register, and the value after it; null: not told. */
   | { readonly kind: 'updated'; readonly stamp: Stamp; readonly value: Value | null }
   /** A write that would have taken more than there is, and the value as it is; null: there is none. */
@@ -39,6 +42,7 @@ export type CommandErrorCode = Extract<
   | 'LIMIT_EXCEEDED'
   | 'TXN_TOO_LARGE'
 >;
+/** Stored by their places. In the votes of transactions, the place behind these is taken. */
 export const errorCodes: readonly CommandErrorCode[] = [
   'LEASE_NOT_FOUND',
   'LEASE_EXISTS',
@@ -73,6 +77,7 @@ const layout: Field<CommandResult> = union<CommandResult>('kind of result', {
   promoted: [6, { stamp: optional(stamp), dot }],
   updated: [7, { stamp, value: optional(valueLayout) }],
   declined: [8, { stamp: optional(stamp), value: optional(valueLayout) }],
+  leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
 });
 
 export function encodeResult(result: CommandResult): Uint8Array {

@@ -11,6 +11,8 @@ import {
   writeResult,
   type CommandResult,
 } from './result.ts';
+import type { CommandId } from './command-id.ts';
+import { OldNumbers, pageNumbers } from './old-numbers.ts';
 
 /** Results owed to one client in one partition (thesis 6.3). */
 export interface Session {
@@ -20,12 +22,14 @@ export interface Session {
   quorumless: boolean;
   /** Sequences below were answered to the client; a consistent command of such a sequence is too late to apply. */
   answeredBelow: number;
-  /** Sequences that took effect or were fenced. Never shrinks: it is what makes a dot's second copy harmless. */
-  readonly done: IntervalSet;
+  /** Sequences that took effect or were fenced: it is what makes a dot's second copy harmless. */
+  done: IntervalSet;
   /** Those of `done` that are promoted quorum-less writes. */
-  readonly promoted: IntervalSet;
+  promoted: IntervalSet;
   /** Those of `promoted` that were superseded: what to tell of a second copy when the first result is forgotten. */
-  readonly superseded: IntervalSet;
+  superseded: IntervalSet;
+  /** Of the sequences below, those that were promoted stand in {@link OldNumbers}, and the others are forgotten; 0 until a split. */
+  pagedBelow: number;
   /**
    * The session was forgotten and is known again only because a node that was cut off handed in a quorum-less write.
    * Nobody knows what else it did, so it makes no consistent write any more.
@@ -42,6 +46,8 @@ export interface Session {
 /** Sessions are indexed by activity in steps, so that a busy one does not rewrite its index record all the time. */
 export const activeStepMs = 60_000;
 const cachedMax = 4_096;
+/** With more ranges than this, a session of a partition that has split puts its old numbers away. */
+const rangesMax = 512;
 /** A result of so much does not wait until the session is saved: a hundred of them at once would hold everybody up. */
 const largeBytes = 64 * 1_024;
 
@@ -49,12 +55,24 @@ const largeBytes = 64 * 1_024;
 export class Sessions {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
+  readonly #old: OldNumbers | null;
   readonly #cached: Map<ClientId, Session> = new Map();
   readonly #dirty: Map<ClientId, Session> = new Map();
 
-  constructor(keys: StateKeys, store: StagedStore) {
+  constructor(keys: StateKeys, store: StagedStore, isSplit: boolean) {
     this.#keys = keys;
     this.#store = store;
+    this.#old = isSplit ? new OldNumbers(keys, store) : null;
+  }
+
+  /** What became of a write that may be a quorum-less one; null: nothing yet. `done`: it was none, or was fenced. */
+  fateOf({ client, sequence }: Pick<CommandId, 'client' | 'sequence'>): 'done' | 'promoted' | 'superseded' | null {
+    const session = this.find(client);
+    if (session === null) return null;
+    const isPaged = sequence < session.pagedBelow && !session.done.has(sequence);
+    const { promoted, superseded } = (isPaged ? this.#old?.read(client, sequence) : null) ?? session;
+    if (promoted.has(sequence)) return superseded.has(sequence) ? 'superseded' : 'promoted';
+    return session.done.has(sequence) ? 'done' : null;
   }
 
   find(client: ClientId): Session | null {
@@ -82,6 +100,7 @@ export class Sessions {
       done: new IntervalSet(),
       promoted: new IntervalSet(),
       superseded: new IntervalSet(),
+      pagedBelow: 0,
       revived,
       results: new Map(),
       dirty: false,
@@ -104,6 +123,7 @@ export class Sessions {
       this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
     }
     if (answeredBelow > session.answeredBelow) this.#forgetAnswered(client, session, answeredBelow);
+    if (this.#old !== null && session.done.rangeCount > rangesMax) this.#putAway(client, session, this.#old);
     this.#markDirty(client, session);
   }
 
@@ -147,6 +167,7 @@ export class Sessions {
     for (const [sequence, { saved }] of session.results) {
       if (saved) this.#store.deferDelete(this.#keys.result(client, sequence));
     }
+    if (session.pagedBelow > 0) this.#old?.remove(client);
     this.#store.deferDelete(this.#keys.session(client));
     this.#store.deferDelete(this.#activeKey(client, session));
     this.#cached.delete(client);
@@ -205,6 +226,21 @@ export class Sessions {
     session.answeredBelow = answeredBelow;
   }
 
+  /** A consistent write below `answeredBelow` is refused without a look at `done`. */
+  #putAway(client: ClientId, session: Session, old: OldNumbers): void {
+    const until = session.answeredBelow - (session.answeredBelow % pageNumbers) - pageNumbers;
+    if (until <= session.pagedBelow) return;
+    // A row without gaps, of before the split, costs little where it is, and would take any number of pages.
+    const rows = new IntervalSet();
+    for (const [from, to] of session.promoted.ranges()) if (to - from >= pageNumbers) rows.addRange(from, to);
+    old.add(client, { promoted: session.promoted.minus(rows), superseded: session.superseded.minus(rows) }, until);
+    const below = new IntervalSet();
+    below.addRange(0, until - 1);
+    const gone = below.minus(rows);
+    for (const kind of ['done', 'promoted', 'superseded'] as const) session[kind] = session[kind].minus(gone);
+    session.pagedBelow = until;
+  }
+
   #activeKey(client: ClientId, { quorumless, lastActiveMs }: Session): string {
     return quorumless
       ? this.#keys.sessionActiveQuorumless(lastActiveMs, client)
@@ -232,6 +268,7 @@ function encodeSession(session: Session): Uint8Array {
   const small = [...session.results].filter(([, { result }]) => isSmallResult(result)).sort(([a], [b]) => a - b);
   writer.varint(small.length);
   for (const [sequence, { result }] of small) writeResult(writer.varint(sequence), result);
+  if (session.pagedBelow > 0) writer.varint(session.pagedBelow);
   return writer.finish();
 }
 
@@ -255,6 +292,7 @@ function decodeSession(bytes: Uint8Array): Session {
     done,
     promoted,
     superseded,
+    pagedBelow: reader.remaining > 0 ? reader.varint() : 0,
     results,
     dirty: false,
   };

@@ -16,6 +16,8 @@ import type { Whole, Written } from './whole.ts';
 export interface SpanningTxn {
   readonly id: CommandId;
   readonly home: PartitionId;
+  /** A split may give its keys other places, and then it is begun anew: this tells the attempts apart. See {@link planOf}. */
+  readonly plan: number;
   readonly compares: readonly Compare[];
   readonly then: readonly SpanningOperation[];
   readonly otherwise: readonly SpanningOperation[];
@@ -26,7 +28,7 @@ export interface SpanningTxn {
 }
 
 /** What names one for ever: clients count their writes in each partition. */
-export type SpanningName = Pick<SpanningTxn, 'id' | 'home'>;
+export type SpanningName = Pick<SpanningTxn, 'id' | 'home' | 'plan'>;
 
 /** What one partition says of its part, whose keys it holds from then on. */
 export interface Vote {
@@ -39,8 +41,8 @@ export interface Vote {
 }
 
 interface BranchVote {
-  /** Why it could not be carried out. */
-  readonly refusal: CommandErrorCode | null;
+  /** Why it could not be carried out; `MOVED`: a split has taken keys of it to another partition. */
+  readonly refusal: CommandErrorCode | 'MOVED' | null;
   /** What its operations in this partition answer, in their order. */
   readonly results: readonly TxnResult[];
 }
@@ -56,7 +58,7 @@ export const partition: Field<PartitionId> = {
 export const ending: Field<Ending> = oneOf('ending', endings);
 
 const branchVote: Field<BranchVote> = record<BranchVote>({
-  refusal: optional(oneOf('error code', errorCodes)),
+  refusal: optional(oneOf('error code', [...errorCodes, 'MOVED'] as const)),
   results: list(txnResultLayout),
 });
 const voteLayout: Field<Vote> = record<Vote>({
@@ -67,7 +69,25 @@ const voteLayout: Field<Vote> = record<Vote>({
   stamp,
 });
 
-export const nameLayout: Field<SpanningName> = record<SpanningName>({ id: commandId, home: partition });
+/** Home and plan are one number, which is the home alone where nothing has split. */
+const planUnit = 65_536;
+
+export const nameLayout: Field<SpanningName> = {
+  write(w, { id, home, plan }) {
+    commandId.write(w, id);
+    w.varint(home + plan * planUnit);
+  },
+  read(r) {
+    const id = commandId.read(r);
+    const both = r.varint();
+    return { id, home: partitionId(both % planUnit), plan: Math.floor(both / planUnit) };
+  },
+};
+
+/** 0 where all keys lie in roots. */
+export function planOf(places: readonly PartitionId[], roots: number): number {
+  return places.every((place) => place < roots) ? 0 : 1 + hashText(places.join());
+}
 
 /** What goes from participant to participant, and gathers their votes. */
 export interface Preparation {
@@ -75,16 +95,22 @@ export interface Preparation {
   readonly votes: readonly Vote[];
 }
 
+const bodyLayout = record<Omit<SpanningTxn, keyof SpanningName>>({
+  compares: list(compareLayout),
+  then: list(spanningOperationLayout),
+  otherwise: list(spanningOperationLayout),
+  places: list(partition),
+  readBytesMax: count,
+});
+
 export const preparationFields: Fields<Preparation> = {
-  txn: record<SpanningTxn>({
-    id: commandId,
-    home: partition,
-    compares: list(compareLayout),
-    then: list(spanningOperationLayout),
-    otherwise: list(spanningOperationLayout),
-    places: list(partition),
-    readBytesMax: count,
-  }),
+  txn: {
+    write(w, txn) {
+      nameLayout.write(w, txn);
+      bodyLayout.write(w, txn);
+    },
+    read: (r) => Object.assign(nameLayout.read(r), bodyLayout.read(r)),
+  },
   votes: list(voteLayout),
 };
 
@@ -148,16 +174,20 @@ export function wholeOf(txn: SpanningTxn, votes: readonly Vote[], branch: 'then'
   return written.size < 2 ? undefined : { name: textOfName(txn), writes: [...writes.values()] };
 }
 
-export function textOfName({ id, home }: SpanningName): string {
-  return `${hex(home, 4)}/${id.client}/${hex(id.sequence, 12)}`;
+export function textOfName({ id, home, plan }: SpanningName): string {
+  return `${hex(home + plan * planUnit, 4)}/${id.client}/${hex(id.sequence, 12)}`;
 }
 
 /**
  * Its id in the log and the sessions of a partition. Where that is not its home, the client counts other writes with the same numbers. Born
  * when the client was, so that it is forgotten with it.
  */
-export function idAt({ id, home }: SpanningName, at: PartitionId): CommandId {
-  if (at === home) return id;
-  const own = hex(hashText(`${id.client} of ${home}`), 8);
+export function idAt(name: SpanningName, at: PartitionId): CommandId {
+  return at === name.home ? name.id : attemptId(name);
+}
+
+/** Under this id a partition notes that the attempt has ended. */
+export function attemptId({ id, home, plan }: SpanningName): CommandId {
+  const own = hex(hashText(`${id.client} of ${home + plan * planUnit}`), 8);
   return { ...id, client: clientId(`${id.client.slice(0, -8)}${own}`) };
 }

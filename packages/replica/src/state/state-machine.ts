@@ -6,7 +6,7 @@ import type { Batch } from './batch.ts';
 import { commandBytes, decodeCommand, typeOf, type AnsweredCommand, type Command, type CommandId } from './command.ts';
 import { Copies } from './copies.ts';
 import { encodeChanges, type Change } from './feed.ts';
-import { decodeHeader, emptyHeader, encodeHeader, type StateHeader } from './header.ts';
+import { decodeHeader, emptyHeader, encodeHeader, ownerOf, type StateHeader } from './header.ts';
 import type { KeyRecord } from './key-record.ts';
 import { Leases } from './leases.ts';
 import { decodeConflict } from './ledger.ts';
@@ -20,7 +20,8 @@ import { sessionBirthMs, Sessions, type Session } from './sessions.ts';
 import { Spanning } from './spanning.ts';
 import type { ConflictCount } from './losers.ts';
 import { Values } from './values.ts';
-import { wantedBy } from './wanted.ts';
+import { isForOthers, wantedBy } from './wanted.ts';
+import type { StorageRange, StorageRecord } from '../ports/storage.ts';
 
 /** What applying one log entry came to. */
 export interface AppliedBatch extends Readonly<Outcome> {
@@ -56,6 +57,7 @@ export class StateMachine implements Machine {
   readonly regions: Regions;
   readonly spanning: Spanning;
   readonly store: StagedStore;
+  readonly owns: (key: string) => boolean;
   /** Of the log entry at hand. */
   outcome: Outcome = noOutcome();
   #headerDirty = false;
@@ -71,21 +73,17 @@ export class StateMachine implements Machine {
     const isNew = stored === null || stored.applied < initial.applied;
     this.header = isNew ? emptyHeader(initial.config, initial.applied, initial.term) : stored;
     this.#headerDirty = isNew;
-    this.sessions = new Sessions(this.keys, store);
-    this.leases = new Leases(this.keys, store);
+    const owns = ownerOf(partition, this.header);
+    this.owns = owns;
+    this.sessions = new Sessions(this.keys, store, this.header.split.modulus > 0);
+    this.leases = new Leases(this.keys, store, owns);
     this.members = new Members(this.keys, store);
     this.placement = new Placement(this.keys, store);
     this.receipts = new Receipts(this.keys, store, this.header.receipts);
     this.copies = new Copies(this.keys, store, this);
-    this.values = new Values({ keys: this.keys, store, header: this.header, leases: this.leases, region, partition });
-    this.regions = new Regions({
-      keys: this.keys,
-      store,
-      header: this.header,
-      values: this.values,
-      region,
-      partition,
-    });
+    const parts = { keys: this.keys, store, header: this.header, region, partition, owns };
+    this.values = new Values({ ...parts, leases: this.leases });
+    this.regions = new Regions({ ...parts, values: this.values });
     this.spanning = new Spanning(this.keys, store);
   }
 
@@ -103,6 +101,21 @@ export class StateMachine implements Machine {
     return this.values.read(key);
   }
 
+  /** The stored records of the keys from `from` to below `to`, which are names in storage. */
+  keyRecords(range: StorageRange): Iterable<StorageRecord> {
+    return this.header.split.modulus === 0 ? this.store.scan(range) : this.#ownRecords(range);
+  }
+
+  /** Those that a split took away are deleted little by little. */
+  *#ownRecords({ limit = Number.POSITIVE_INFINITY, ...range }: StorageRange): Iterable<StorageRecord> {
+    let left = limit;
+    for (const record of left > 0 ? this.store.scan(range) : []) {
+      if (!this.owns(record.key.slice(this.keys.userFrom.length))) continue;
+      yield record;
+      if (--left === 0) return;
+    }
+  }
+
   /** An entry without commands (no-op, configuration) also moves the applied index. */
   skip(index: number, term: number, config: ConfigState | null): void {
     this.#advance(index, term);
@@ -115,12 +128,16 @@ export class StateMachine implements Machine {
     this.header.clusterMs = Math.max(this.header.clusterMs, batch.clusterMs);
     this.outcome = noOutcome();
     this.values.begin(batch);
+    this.regions.arrivals.letInFreed();
     for (const command of batch.commands) {
+      if (this.header.split.modulus > 0 && isForOthers(this, command)) continue;
       if (!this.spanning.isIdle && this.#waits(command, batch)) continue;
       this.#carryOut(command);
       this.values.endCommand();
       if (this.spanning.hasReleased) this.#carryOutWaiting(batch);
     }
+    if (this.header.split.stage === 'closes' && this.spanning.isIdle && this.header.config.votersOutgoing.length === 0)
+      this.header.split = { ...this.header.split, stage: 'due' };
     this.outcome.settled.push(...this.regions.arrivals.takeSettled());
     const { changes, conflicts, stampsAhead } = this.values.end();
     if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));
@@ -231,6 +248,13 @@ export class StateMachine implements Machine {
       session = this.sessions.create(id.client, { clusterMs, revived });
     }
     this.sessions.touch(id.client, session, { clusterMs, answeredBelow: id.answeredBelow });
+    return session;
+  }
+
+  ownSessionOf({ client, answeredBelow }: CommandId): Session {
+    const { clusterMs } = this.header;
+    const session = this.sessions.find(client) ?? this.sessions.create(client, { clusterMs, revived: false });
+    this.sessions.touch(client, session, { clusterMs, answeredBelow });
     return session;
   }
 

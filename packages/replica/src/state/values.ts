@@ -67,6 +67,7 @@ interface ValuesParts {
   readonly leases: Leases;
   readonly region: RegionId;
   readonly partition: PartitionId;
+  readonly owns: (key: string) => boolean;
 }
 
 /**
@@ -98,7 +99,7 @@ export class Values {
     this.log = new RegionLog(parts.keys, parts.store);
     this.own = new OwnLog(this.log, parts);
     this.digests = new Digests(parts.keys, parts.store);
-    this.records = new KeyRecords(parts.keys, parts.store);
+    this.records = new KeyRecords(parts.keys, parts.store, parts.owns);
     this.graves = new Graves(parts);
     this.tombstones = new Tombstones(parts.keys, parts.store, this.records);
   }

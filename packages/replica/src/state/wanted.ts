@@ -46,3 +46,13 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
 function named({ kind, id }: Extract<Command, { id: unknown }>, touch: Touch): Wanted {
   return { name: `${kind}/${id.client}/${id.sequence}`, touch };
 }
+
+/**
+ * A write that was on its way when the partition split, of a key that has gone. It leaves no trace here: its node sees the split, too, and
+ * hands it to the partition that has the key.
+ */
+export function isForOthers({ owns }: Machine, command: Command): boolean {
+  if (command.kind === 'txn')
+    return [...command.compares, ...command.then, ...command.otherwise].some(({ key }) => !owns(key));
+  return 'key' in command && !owns(command.key);
+}

@@ -6,15 +6,17 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * | key | record |
  * | --- | --- |
  * | `m/node` | last dot and stamp of this replica |
+ * | `m/slices` | once a partition has split: which keys each has, as far as this node knows |
  * | `r/P/hard`, `r/P/log`, `r/P/gen`, `r/P/life` | raft's hard state; the point up to which the log was compacted; the active generation; how often the node began to leave the group |
  * | `l/P/INDEX` | log entry with its hash chain |
  * | `w/P/NUMBER` | pending writes that this node got in one turn |
- * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `t/PAGE` receipts, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out |
+ * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `t/PAGE` receipts, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out, `r/CLIENT/PAGE` old numbers of a session, `m` records that a split took away are still here |
  * | `j/NUMBER` | in folders of format 7 alone: changes of the applied state that are not in their place yet |
  *
  * A snapshot is received into the other generation and becomes the state by one write of `r/P/gen`.
  */
 export const nodeRecordKey = 'm/node';
+export const slicesKey = 'm/slices';
 
 export function hex(value: number, digits: number): string {
   return value.toString(16).padStart(digits, '0');
@@ -66,6 +68,7 @@ export interface StateKeys {
   readonly from: string;
   readonly to: string;
   readonly header: string;
+  readonly unswept: string;
   readonly userFrom: string;
   readonly userTo: string;
   readonly user: (key: string) => string;
@@ -100,6 +103,7 @@ export function stateKeys(partition: PartitionId, generation: number): StateKeys
     from: base,
     to: `s/${hex(partition, 4)}/${generation}0`,
     header: `${base}h`,
+    unswept: `${base}m`,
     userFrom: `${base}k/`,
     userTo: `${base}k0`,
     user: (key) => `${base}k/${key}`,

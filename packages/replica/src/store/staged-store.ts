@@ -16,6 +16,12 @@ interface Staged {
   isOvertaken: boolean;
 }
 
+/** Wants to know which keys with this beginning were deferred. */
+interface Follower {
+  readonly prefix: string;
+  readonly changed: Set<string>;
+}
+
 /** What a change of a value that is made later counts for: about as much as the change, and not as the value. */
 const madeBytes = 128;
 
@@ -39,6 +45,7 @@ export class StagedStore implements StorageReader {
   /** Batches that were taken and are not durable, oldest first. */
   readonly #underWay: { readonly id: number; readonly writes: readonly Staged[] }[] = [];
   #nextBatch = 1;
+  #followers: readonly Follower[] = [];
 
   constructor(storage: StorageSource) {
     this.durableSource = storage;
@@ -84,6 +91,14 @@ export class StagedStore implements StorageReader {
 
   deferDelete(key: string): void {
     this.#defer(key, null, 0);
+  }
+
+  /** Until the answer is called. */
+  follow(follower: Follower): () => void {
+    this.#followers = [...this.#followers, follower];
+    return () => {
+      this.#followers = this.#followers.filter((one) => one !== follower);
+    };
   }
 
   get deferredCount(): number {
@@ -147,6 +162,7 @@ export class StagedStore implements StorageReader {
 
   #defer(key: string, value: Staged['value'], bytes: number): void {
     this.#deferredBytes += key.length + bytes;
+    for (const { prefix, changed } of this.#followers) if (key.startsWith(prefix)) changed.add(key);
     const before = this.#overlay.get(key);
     if (before?.isDeferred === true) before.value = value;
     else this.#deferred.push(this.#stage({ key, value, isDeferred: true, isOvertaken: false }, before));

@@ -1,11 +1,11 @@
-import { partitionOf } from '@skerry/api';
 import type { ClientId, PartitionId } from '@skerry/base';
 import { abroadFeature } from '../state/features.ts';
-import { idAt, type SpanningTxn } from '../state/spanning-txn.ts';
+import { idAt, planOf, type SpanningTxn } from '../state/spanning-txn.ts';
 import type { Whole } from '../state/whole.ts';
 import { ownClient } from '../writes/own-client.ts';
 import type { Passing, Whereabouts } from './passing.ts';
 import type { Participant } from './spanning-calls.ts';
+import type { Slices } from '../turn/slices.ts';
 
 /** All that waits is looked at so often, for what nobody was told of: a leader that died, values that came by exchange. */
 const lookEveryMs = 200;
@@ -66,6 +66,10 @@ export class Arriving {
     }
   }
 
+  get #slices(): Slices {
+    return (this.#partitions[0] as Participant).turn.slices;
+  }
+
   /** A part has come, or is the next one now. */
   #look(whole: Whole): void {
     const first = this.#partitions[this.#firstOf(whole) ?? -1];
@@ -102,7 +106,7 @@ export class Arriving {
   }
 
   #mayBeHere(name: string, written: Whole['writes'][number], isLate: boolean): boolean {
-    const id = partitionOf(written.key, this.#partitions.length);
+    const id = this.#slices.partitionOf(written.key);
     const { state } = this.#partitions[id] as Participant;
     return this.#places.isAway(id) || state.regions.arrivals.has(name, written, isLate);
   }
@@ -115,6 +119,7 @@ export class Arriving {
     const txn: SpanningTxn = {
       id: { client: this.#clientId(), sequence: this.#sequence, answeredBelow: this.#oldest() },
       home,
+      plan: planOf(places, this.#slices.roots),
       compares: [],
       then: sorted.map(({ written }) => ({ kind: 'letIn', name, isLate, ...written })),
       otherwise: [],
@@ -152,6 +157,6 @@ export class Arriving {
   }
 
   #partitionsOf({ writes }: Whole): readonly PartitionId[] {
-    return writes.map(({ key }) => partitionOf(key, this.#partitions.length));
+    return writes.map(({ key }) => this.#slices.partitionOf(key));
   }
 }

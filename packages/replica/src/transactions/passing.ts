@@ -32,14 +32,13 @@ interface Said {
 export class Passing {
   readonly #partitions: readonly PartitionCore[];
   readonly #places: Whereabouts;
-  readonly #said: readonly Said[];
+  readonly #said: Said[] = [];
   /** Partitions led by this node that were told something. */
   #told: Set<PartitionCore> = new Set();
 
   constructor(partitions: readonly PartitionCore[], places: Whereabouts) {
     this.#partitions = partitions;
     this.#places = places;
-    this.#said = partitions.map(() => ({ atMs: new Map(), changes: -1, dueMs: 0 }));
   }
 
   /** Hands a command to whoever leads that partition. False: nobody does, as far as this node knows. It may be lost all the same. */
@@ -86,7 +85,7 @@ export class Passing {
   }
 
   #pass(partition: PartitionCore): void {
-    const said = this.#said[partition.id] as Said;
+    const said = (this.#said[partition.id] ??= { atMs: new Map(), changes: -1, dueMs: 0 });
     const { spanning } = partition.state;
     if (!partition.isLeader || (spanning.prepared.size === 0 && spanning.decisions.size === 0)) {
       said.changes = -1;
@@ -109,7 +108,8 @@ export class Passing {
       const next = participants.find((one) => votes.every((vote) => vote.partition !== one));
       say(`prepared ${text}`, (isAgain) => {
         // That takes long. Perhaps it was given up, and some participant does not take it any more.
-        if (isAgain) this.send(txn.home, { kind: 'txnAsk', id: txn.id, holders: participants });
+        if (isAgain && txn.plan === 0) this.send(txn.home, { kind: 'txnAsk', id: txn.id, holders: participants });
+        else if (isAgain) this.send(txn.home, { kind: 'txnAskOf', name: txn, holders: participants });
         if (next === undefined) return this.send(txn.home, { kind: 'txnDecide', id: txn.id, txn, votes });
         return this.send(next, { kind: 'txnPrepare', id: idAt(txn, next), txn, votes });
       });

@@ -1,5 +1,4 @@
 import type { PartitionId } from '@skerry/base';
-import { partitionOf } from '@skerry/api';
 import type { WaitingRead } from '../group/reads.ts';
 import type { Agreements } from '../regions/agreements.ts';
 import type { CommandId } from '../state/command.ts';
@@ -7,6 +6,7 @@ import type { Asker, WriteEnd } from '../writes/waiting-writes.ts';
 import type { HeldKeys } from './held-keys.ts';
 import type { Whereabouts } from './passing.ts';
 import type { Participant } from './spanning-calls.ts';
+import { OnBehalf } from '../writes/on-behalf.ts';
 
 const againMs = 50;
 
@@ -46,10 +46,17 @@ export class Resolved {
   }
 
   resolve(id: CommandId, home: PartitionId, asker: Asker, timeoutMs: number | null): void {
-    const { writes, turn } = this.#partitions[home] as ReadParticipant;
+    (this.#partitions[home] as ReadParticipant).writes.resolve(id, this.before(asker, home, timeoutMs), timeoutMs);
+  }
+
+  /** Is told what the home knows, and tells `asker` once that is shown here. */
+  before(asker: Asker, home: PartitionId, timeoutMs: number | null): Asker {
+    const { turn } = this.#partitions[home] as ReadParticipant;
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs + turn.options.timing.fenceGraceMs;
-    const ofHome: Asker = { open: true, tell: (end) => this.#ended(end, { home, asker, deadlineMs }) };
-    writes.resolve(id, ofHome, timeoutMs);
+    return new OnBehalf(
+      () => asker.open,
+      (end) => this.#ended(end, { home, asker, deadlineMs }),
+    );
   }
 
   /** Partitions may have moved away while they were read here. */
@@ -65,16 +72,16 @@ export class Resolved {
     end: WriteEnd,
     { home, asker, deadlineMs }: { home: PartitionId; asker: Asker; deadlineMs: number | null },
   ): void {
+    const { turn } = this.#partitions[home] as ReadParticipant;
     const keysOf: Map<PartitionId, Set<string>> = new Map();
     for (const { key } of end.kind === 'txn' ? end.results : []) {
-      const id = partitionOf(key, this.#partitions.length);
+      const id = turn.slices.partitionOf(key);
       if (id !== home) keysOf.set(id, (keysOf.get(id) ?? new Set()).add(key));
     }
     const parts = Array.from(keysOf, ([id, keys]): Part => ({ id, keys, way: 'here' }));
     const late: Late = { asker, end, parts: new Set(parts) };
     if (parts.length === 0) return tell(asker, end);
     this.#late.push(late);
-    const { turn } = this.#partitions[home] as ReadParticipant;
     if (deadlineMs !== null) turn.at(deadlineMs, () => tell(asker, { kind: 'undecided' }));
     for (const part of parts)
       if (this.#places.isAway(part.id)) this.#readElsewhere(late, part);

@@ -12,6 +12,14 @@ export interface Participant extends OfflineCore {
   readonly writes: Writes;
 }
 
+interface Submission {
+  readonly retry: boolean;
+  readonly timeoutMs: number | null;
+  readonly asker: Asker;
+  /** The asker sees to it himself that the result is shown here. */
+  readonly tellsAtOnce: boolean;
+}
+
 interface Call {
   readonly txn: SpanningTxn;
   readonly asker: Asker;
@@ -65,17 +73,14 @@ export class SpanningCalls {
     this.#places = places;
   }
 
-  submit(
-    txn: SpanningTxn,
-    { retry, timeoutMs, asker }: { readonly retry: boolean; readonly timeoutMs: number | null; readonly asker: Asker },
-  ): void {
+  submit(txn: SpanningTxn, { retry, timeoutMs, asker, tellsAtOnce }: Submission): void {
     const home = this.#partitions[txn.home] as Participant;
     const { turn } = home;
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs;
     const call: Call = {
       txn,
       asker,
-      ofHome: { open: true, tell: (end) => this.#ended(call, end) },
+      ofHome: { open: true, tell: (end) => (tellsAtOnce ? tell(asker, end) : this.#ended(call, end)) },
       home,
       deadlineMs,
       gated: new Set(participantsOf(txn)),

@@ -1,9 +1,9 @@
 import type { PartitionId } from '@skerry/base';
-import { partitionOf, type ClientRequest, type WriteId, type WriteOperation } from '@skerry/api';
+import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
 import type { CommandId } from '../state/command.ts';
 import { abroadFeature, spanningFeature } from '../state/features.ts';
-import type { SpanningTxn } from '../state/spanning-txn.ts';
+import { planOf, type SpanningTxn } from '../state/spanning-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Asker } from '../writes/waiting-writes.ts';
@@ -48,7 +48,11 @@ export class Transactions {
     if (txn === null) return false;
     // It may have been begun when it was still possible. If not, it never will be.
     if (this.#refusalOf(txn) !== null) this.resolve(txn.id, txn.home, asker, timeoutMs);
-    else this.#calls.submit(txn, { retry: id.retry, timeoutMs, asker });
+    else if (id.retry && this.#partitions[0]?.turn.slices.isSplit === true) {
+      // It may have been decided before a split, with other participants: those of now would never hear of it.
+      const shown = this.#resolved.before(asker, txn.home, timeoutMs);
+      this.#calls.submit(txn, { retry: true, timeoutMs, asker: shown, tellsAtOnce: true });
+    } else this.#calls.submit(txn, { retry: id.retry, timeoutMs, asker, tellsAtOnce: false });
     return true;
   }
 
@@ -73,11 +77,13 @@ export class Transactions {
   #spanning(operation: ClientRequest['operation'], { client, sequence, answeredBelow }: WriteId): SpanningTxn | null {
     if (operation.kind !== 'txn') return null;
     const { compares, then, otherwise } = operation;
-    const places = [...compares, ...then, ...otherwise].map(({ key }) => partitionOf(key, this.#partitions.length));
+    const { slices, options } = (this.#partitions[0] as ReadParticipant).turn;
+    const places = [...compares, ...then, ...otherwise].map(({ key }) => slices.partitionOf(key));
     const home = places[0] as PartitionId;
     if (places.every((place) => place === home)) return null;
-    const { txnReadBytesMax: readBytesMax } = (this.#partitions[home] as ReadParticipant).turn.options.limits;
-    return { id: { client, sequence, answeredBelow }, home, compares, then, otherwise, places, readBytesMax };
+    const { txnReadBytesMax: readBytesMax } = options.limits;
+    const plan = planOf(places, slices.roots);
+    return { id: { client, sequence, answeredBelow }, home, plan, compares, then, otherwise, places, readBytesMax };
   }
 
   #refusalOf(txn: SpanningTxn): Refusal | null {

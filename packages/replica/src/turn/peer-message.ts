@@ -26,11 +26,23 @@ import {
   type PlacementMessage,
 } from './placement-message.ts';
 import { readClient, readList, readNode, readRegion } from '../state/fields.ts';
+import { decodeGossip, encodeGossip, type GossipMessage } from '../gossip/message.ts';
 
 /** What a partition takes itself: not of the node as such, and no read of a key. */
 export type PartitionMessage = Exclude<
   PeerMessage,
-  { kind: 'peerState' | 'clockAsk' | 'clock' | 'view' | 'viewAsk' | 'read' | 'readAsk' | PlacementMessage['kind'] }
+  {
+    kind:
+      | 'gossip'
+      | 'peerState'
+      | 'clockAsk'
+      | 'clock'
+      | 'view'
+      | 'viewAsk'
+      | 'read'
+      | 'readAsk'
+      | PlacementMessage['kind'];
+  }
 >;
 
 /** What the nodes of a region say to each other. All may be lost, repeated and, across connections, reordered. */
@@ -104,11 +116,27 @@ export type PeerMessage =
   | { readonly kind: 'clockAsk'; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'peerState'; readonly storageFull: boolean }
+  | { readonly kind: 'gossip'; readonly message: GossipMessage }
   /** Raft's, of a node that began to leave the group `life` times; see `departure.ts`, as for the next two. */
   | { readonly kind: 'raftOf'; readonly partition: PartitionId; readonly life: number; readonly message: Message }
   | { readonly kind: 'leave'; readonly partition: PartitionId; readonly life: number }
   | { readonly kind: 'left'; readonly partition: PartitionId; readonly life: number; readonly term: number }
   | PlacementMessage;
+
+/** Of a Raft group, whatever keys it has. All other messages name a slice in the place of a partition, see `numberOf`. */
+const ofGroup: ReadonlySet<PeerMessage['kind']> = new Set([
+  'raft',
+  'raftOf',
+  'chunk',
+  'chunked',
+  'leave',
+  'left',
+  'transfer',
+]);
+
+export function isOfGroup({ kind }: PeerMessage): boolean {
+  return ofGroup.has(kind);
+}
 
 const kinds = [
   'raft',
@@ -136,6 +164,7 @@ const kinds = [
   'told',
   'settledAsk',
   'settled',
+  'gossip',
 ] as const satisfies readonly PeerMessage['kind'][];
 
 /** All messages of a turn for one peer. */
@@ -165,6 +194,7 @@ function encodePeerMessage(writer: ByteWriter, message: PeerMessage): void {
     if (message.kind === 'clock') writer.varint(message.wallMs);
     return;
   }
+  if (message.kind === 'gossip') return encodeGossip(writer, message.message);
   if (isPlacementMessage(message)) return encodePlacementMessage(writer, message);
   writer.u16(message.partition);
   switch (message.kind) {
@@ -242,6 +272,7 @@ function decodePeerMessage(reader: ByteReader): PeerMessage {
   if (kind === 'peerState') return { kind, storageFull: reader.bool() };
   if (kind === 'clockAsk') return { kind, sentMs: reader.varint() };
   if (kind === 'clock') return { kind, sentMs: reader.varint(), wallMs: reader.varint() };
+  if (kind === 'gossip') return { kind, message: decodeGossip(reader) };
   if (isPlacementKind(kind)) return decodePlacementMessage(kind, reader);
   const partition = partitionId(reader.u16());
   switch (kind) {

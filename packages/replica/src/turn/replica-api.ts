@@ -77,6 +77,7 @@ export interface ReplicaOptions {
   readonly node: NodeId;
   readonly region: RegionId;
   readonly replica: ReplicaId;
+  /** Those that the region begins with, and clients know. They may split. */
   readonly partitionCount: number;
   /** Voters of a cluster that is made now; null on a node that joins one. Ignored when the storage has a state. */
   readonly bootstrap: readonly NodeId[] | null;
@@ -161,6 +162,9 @@ export interface ReplicaLimits {
   readonly listLimitMax: number;
   /** Bytes of one origin's log kept for regions that lag; one that lacks more exchanges state. */
   readonly regionLogBytesMax: number;
+  /** All partitions split in two when one has more bytes of keys and values, or takes more writes for a minute; 0: not for that. */
+  readonly splitAboveBytes: number;
+  readonly splitAboveWritesPerSecond: number;
 }
 
 export const defaultTiming: ReplicaTiming = {
@@ -202,4 +206,6 @@ export const defaultLimits: ReplicaLimits = {
   watchersMax: 50_000,
   listLimitMax: 1_000,
   regionLogBytesMax: 256 * 1_024 * 1_024,
+  splitAboveBytes: 0,
+  splitAboveWritesPerSecond: 0,
 };

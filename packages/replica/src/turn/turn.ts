@@ -1,10 +1,11 @@
 import { assert, Latency, type NodeId, type PartitionId } from '@skerry/base';
 import { Clocks } from './clocks.ts';
-import type { PeerMessage } from './peer-message.ts';
+import { isOfGroup, type PeerMessage } from './peer-message.ts';
 import type { Now, ReplicaOptions, RequestHandle } from './replica-api.ts';
 import type { Answer } from '@skerry/api';
 import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
+import { Slices } from './slices.ts';
 
 /**
  * What the parts of a replica share during a turn: the clock reading, the store, and the effects that pile up. What must
@@ -13,15 +14,20 @@ import type { StagedStore } from '../store/staged-store.ts';
 export class Turn {
   readonly options: ReplicaOptions;
   readonly store: StagedStore;
+  readonly slices: Slices;
   now: Now;
   /** Asked between two pieces of work that can wait. False: the rest goes on in the next turn. */
   hasTime: () => boolean = () => true;
   /** Some partition has applied an entry in this turn: the others may have to wait for the next one. */
   hasApplied = false;
+  /** Likewise of a piece of a snapshot. */
+  hasSentState = false;
   /** Peers to which a connection is up. */
   readonly connected: Set<NodeId> = new Set();
   /** What the connected peers understand, by their own words. */
   readonly featuresOf: Map<NodeId, ReadonlySet<string>> = new Map();
+  /** Members that gossip holds dead, connected or not; null: the region has no need of it. */
+  dead: ReadonlySet<NodeId> | null = null;
   /** Peers that said their disk is full. */
   readonly peersFull: Set<NodeId> = new Set();
   storageFull = false;
@@ -57,14 +63,22 @@ export class Turn {
   constructor(options: ReplicaOptions, store: StagedStore, now: Now) {
     this.options = options;
     this.store = store;
+    this.slices = new Slices(options.partitionCount, store);
     this.now = now;
     this.#deadlineSlot = this.#slotOf(now.monoMs);
   }
 
-  send(to: NodeId, message: PeerMessage): void {
+  send(to: NodeId, said: PeerMessage): void {
+    const isOfSlice = this.slices.isSplit && 'partition' in said && !isOfGroup(said);
+    const message = isOfSlice ? { ...said, partition: this.slices.numberOf(said.partition) } : said;
     const messages = this.#messages.get(to);
     if (messages === undefined) this.#messages.set(to, [message]);
     else messages.push(message);
+  }
+
+  /** A connection may outlast a process that stands still by many seconds. */
+  canReach(node: NodeId): boolean {
+    return this.connected.has(node) && this.dead?.has(node) !== true;
   }
 
   answer(handle: RequestHandle, answer: Answer): void {

@@ -98,6 +98,12 @@ export function writeAnswer(
       };
     case 'lease':
       return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: end.ttlMs };
+    case 'leaseOrder':
+      return writeAnswer(
+        operation,
+        ticket,
+        end.isFound ? { kind: 'lease', ttlMs: end.ttlMs } : { kind: 'error', code: 'LEASE_NOT_FOUND' },
+      );
     case 'error':
       if (operation === 'resolve' && end.code === 'SEQUENCE_ANSWERED')
         return errorAnswer('TICKET_UNKNOWN', 'the outcome was told and is forgotten');

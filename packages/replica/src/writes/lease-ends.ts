@@ -4,6 +4,7 @@ import { ownClient } from './own-client.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { sessionBirthMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
+import { orderIn } from '../state/lease-order.ts';
 
 /** Leases and keys that end in one turn: a few milliseconds of work. */
 const stepMax = 128;
@@ -160,7 +161,8 @@ export class LeaseEnds {
     const lease = leases.find(decoded.lease);
     if (lease === null) return false;
     if (this.#untilMs !== null && lease.expiresMs <= this.#untilMs) return true;
-    if (!isRevoked || !this.#mayApply(decoded.id)) return false;
+    const isOutdated = orderIn(decoded.id) > 0 && orderIn(decoded.id) < lease.order;
+    if (!isRevoked || isOutdated || !this.#mayApply(decoded.id)) return false;
     if (leases.keysOf(decoded.lease, stepMax + 1).length <= stepMax) return false;
     if (!this.#revoked.has(decoded.lease)) {
       const note = `${noteMark}${nameOf(decoded.id)}${noteMark}${decoded.lease}`;

@@ -48,7 +48,7 @@ export class LostLeases {
   }
 
   tick(): void {
-    const { state, turn } = this.#partition;
+    const { state } = this.#partition;
     const { header, keys } = state;
     // Nothing takes effect while the state is being replaced.
     if (header.reseeding !== null) return;
@@ -61,7 +61,7 @@ export class LostLeases {
     if (this.#from === null) return;
     let ends = 0;
     let looks = 0;
-    for (const { key: place, value: record } of turn.store.scan({
+    for (const { key: place, value: record } of state.keyRecords({
       from: this.#from,
       to: keys.userTo,
       limit: looksMax,

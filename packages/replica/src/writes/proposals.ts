@@ -264,7 +264,9 @@ export class Proposals implements ProposalQueue {
   #put(given: Omit<Item, 'head' | 'leased' | 'keys'>): boolean {
     const head = commandHead(given.command);
     if (head !== null && this.#named.get(head.kind)?.get(head) === true) return true;
-    if (head !== null && this.#partition.state.header.reseeding !== null) return false;
+    const { reseeding, split } = this.#partition.state.header;
+    // A split waits for the transactions that hold keys, and the new state for the split.
+    if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;
     if (this.#outboxBytes + given.command.length > this.#partition.turn.options.limits.queuedBytesMax) return false;
     if (head !== null) this.#namedOf(head.kind).set(head, true);
     if (head?.kind === 'fence') this.#releaseRevocation(head);

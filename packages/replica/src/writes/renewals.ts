@@ -1,6 +1,7 @@
 import type { ClientId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { Asking } from '../turn/asking.ts';
+import { OnBehalf } from './on-behalf.ts';
 import { ownClient } from './own-client.ts';
 import type { WriteEnd, WriteRequest } from './waiting-writes.ts';
 
@@ -42,7 +43,7 @@ export class Renewals {
         keys: [],
         retry: false,
         timeoutMs,
-        asker: new RenewalAsker(asking, tell),
+        asker: new OnBehalf(asking.isOpen, tell),
       });
     }
   }
@@ -54,25 +55,5 @@ export class Renewals {
       this.#client = { id: ownClient(turn), bornMs: turn.now.monoMs, last: 0 };
     const sequence = ++this.#client.last;
     return { client: this.#client.id, sequence, answeredBelow: sequence };
-  }
-}
-
-/** Waits no longer than whoever asked for all. */
-class RenewalAsker {
-  readonly #asking: Asking;
-  readonly tell: (end: WriteEnd) => void;
-  #open = true;
-
-  constructor(asking: Asking, tell: (end: WriteEnd) => void) {
-    this.#asking = asking;
-    this.tell = tell;
-  }
-
-  get open(): boolean {
-    return this.#open && this.#asking.isOpen();
-  }
-
-  set open(open: boolean) {
-    this.#open = open;
   }
 }

@@ -106,6 +106,12 @@ export class Writes {
     }
   }
 
+  /** Nobody waits for these any more, and whoever comes with the same id may want something else. */
+  dropUnwanted(): void {
+    for (const write of [...this.#waiting.all()])
+      if (write.askers.every(({ open }) => !open)) this.#waiting.remove(write);
+  }
+
   /** The receiver of a forward did not take these. */
   refused({
     number,

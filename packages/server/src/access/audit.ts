@@ -25,6 +25,7 @@ export class Audit {
     switch (operation.kind) {
       case 'transferLeadership':
       case 'changeMembers':
+      case 'splitPartitions':
       case 'addRegion':
       case 'evictRegion': {
         const { kind, ...what } = operation;

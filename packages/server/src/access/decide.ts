@@ -65,6 +65,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     case 'changeMembers':
     case 'addRegion':
     case 'evictRegion':
+    case 'splitPartitions':
       if (rights.mayOperate) return { kind: 'pass', request, show: null };
       return { kind: 'refuse', why: needsOperate };
   }

@@ -42,7 +42,7 @@ export function addBackupRoute(app: FastifyInstance, parts: BackupParts): void {
     } = readParameters(request.url, ['prefix', 'consistent', 'partitions']);
     const count = parts.applied().length;
     const wanted = asked ?? Array.from({ length: count }, (_, partition) => partition);
-    const { view, partitions } = await openView(parts, wanted, consistent ? await untilCaughtUp(parts) : []);
+    const { view, partitions } = await openView(parts, { wanted, count }, consistent ? await untilCaughtUp(parts) : []);
     const origin = { ...parts.origin, prefix, timeMs: Date.now(), ...(asked && { partitions: asked, of: count }) };
     request.raw.socket.setTimeout(idleMs, () => request.raw.socket.destroy());
     reply.header('content-disposition', 'attachment; filename="skerry-backup.jsonl"');
@@ -62,7 +62,7 @@ async function untilCaughtUp({ requests, save, applied }: BackupParts): Promise<
 
 async function openView(
   { stored, applied }: BackupParts,
-  wanted: readonly number[],
+  { wanted, count }: { readonly wanted: readonly number[]; readonly count: number },
   known: readonly (number | null)[],
 ): Promise<{ readonly view: StorageView; readonly partitions: readonly StoredPartition[] }> {
   for (const untilMs = performance.now() + durableTimeoutMs; performance.now() < untilMs; await pause(10)) {
@@ -77,7 +77,14 @@ async function openView(
     // To open a view takes the event loop some tens of milliseconds.
     if (!wanted.every(isDurable)) continue;
     const view = source.view();
-    return { view, partitions: storedPartitions(view).filter(({ partition }) => wanted.includes(partition)) };
+    const all = storedPartitions(view);
+    const partitions = all.filter(({ partition }) => wanted.includes(partition));
+    // A whole beside the half of another node would have keys twice, and a half beside no other one lack some.
+    const isSplit = all.some(({ modulus }) => modulus > 0);
+    if (!isSplit || (all.length === count && partitions.every(({ modulus }) => modulus === count)))
+      return { view, partitions };
+    view.close();
+    throw new HttpError('BAD_REQUEST', 'partitions are splitting; make the backup when that is done');
   }
   throw new HttpError('STORAGE_FULL', 'what is committed does not become durable here; another node can be asked');
 }

@@ -25,7 +25,7 @@ async function stoppedNode(options: Readonly<Record<string, unknown>> = {}): Pro
 
 describe('a data folder', () => {
   test.each([
-    ['partitions', 4, 'was made with --partitions 2, not 4, and the number cannot change: start with --partitions 2'],
+    ['partitions', 4, 'was made with --partitions 2, not 4: start with --partitions 2'],
     ['region', 'south', 'holds the data of region region-1, not of south: start with --region region-1'],
     ['cluster', 'other', 'holds the data of cluster test, not of other: start with --cluster test'],
     ['node', 'b', 'holds the data of node a, not of b: start with --node a'],

@@ -55,8 +55,8 @@ function describe(field: keyof Home, made: string | number, config: Home & { rea
   const { dataFolder } = config;
   if (field === 'partitions') {
     return (
-      `${dataFolder} was made with --partitions ${made}, not ${config.partitions}, and the number cannot change: start with ` +
-      `--partitions ${made}. For another number, export the data (skerry kv export), and import them into a new cluster.`
+      `${dataFolder} was made with --partitions ${made}, not ${config.partitions}: start with --partitions ${made}, which is the ` +
+      'number that the region began with. skerry partitions split makes more of them.'
     );
   }
   return (

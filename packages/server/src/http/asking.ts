@@ -80,7 +80,7 @@ export class Asking {
     const partitions = askedMs === null ? [partition] : [];
     const { isHere } = await this.#wait(reply, token, { partitions, timeoutMs: askedMs });
     const answer = await this.#ask(reply, { operation, timeoutMs, ...(after === null ? {} : { after }) }, () => {});
-    this.#tell(reply, token, { partition, answer });
+    this.#tell(reply, token, { key: operation.key, answer });
     return isHere ? answer : behindOf(answer);
   }
 
@@ -102,7 +102,7 @@ export class Asking {
     const shows = operation.kind === 'swap' || operation.kind === 'update' || operation.kind === 'txn';
     const { isHere, leftMs } = await this.#wait(reply, token, { partitions: shows ? [partition] : [], timeoutMs });
     const answer = await this.#write(reply, operation, { partition, timeoutMs: leftMs });
-    this.#tell(reply, token, { partition, answer });
+    this.#tell(reply, token, { key, answer });
     return { answer: isHere ? answer : behindOf(answer), behind: !isHere };
   }
 
@@ -183,10 +183,12 @@ export class Asking {
   }
 
   /** What the caller sees rests on what the node has applied by now, and perhaps on its own pending write. */
-  #tell(reply: FastifyReply, token: CausalToken, { partition, answer }: { partition: number; answer: Answer }): void {
+  #tell(reply: FastifyReply, token: CausalToken, { key, answer }: { key: string; answer: Answer }): void {
+    const roots = this.#options.partitionCount;
+    const partition = partitionOf(key, roots);
     const seen = this.#options.seen().partitions.find((candidate) => candidate.partition === partition);
     if (answer.kind === 'key') token.wrote(answer);
-    if (seen !== undefined) token.fold(seen);
+    if (seen !== undefined) token.fold(seen, answer.kind === 'key' ? { key, roots } : null);
     reply.header(sessionHeader, token.toString());
   }
 

@@ -163,3 +163,16 @@ describe('a session over HTTP', () => {
     ).toMatchObject({ behind: true });
   });
 });
+
+test('of a partition that has split, a token takes what is about the key alone', () => {
+  const shown = (rank: number, sequence: number) => ({
+    origin: replicaId(rank * 2 ** 40 + 10),
+    sequence: rank * 2 ** 40 + sequence,
+  });
+  const key = ['a', 'b', 'c', 'd'].find((one) => partitionOf(one, 2) === 1)!;
+  const token = new CausalToken();
+  const [ofOther, ofKey] = [1, 2].map((rank) => rank * 2 ** 40 + 1);
+  for (const sequence of [ofOther, ofKey]) token.wrote(accepted(`000000000001-${sequence}`));
+  token.fold({ ...seen(0, [0, 0], ofKey!), positions: [shown(1, 7), shown(2, 9), shown(0, 7)] }, { key, roots: 1 });
+  expect(token.after(0)).toEqual({ positions: [shown(2, 9)], dots: [{ replica: 1, sequence: ofOther }] });
+});

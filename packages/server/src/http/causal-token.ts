@@ -1,6 +1,6 @@
 import { type ReplicaId, replicaId } from '@skerry/base';
 import { parseReceipt } from '@skerry/protocol';
-import type { Causality, KeyAnswer, Seen } from '@skerry/replica';
+import { isOfKey, positionsOfKey, type Causality, type KeyAnswer, type Seen } from '@skerry/replica';
 import { HttpError } from './problem.ts';
 
 /** Header of requests and answers: a caller that hands back what it got last reads what it has seen or written, anywhere. */
@@ -18,6 +18,11 @@ const writtenBytesMax = 1_000;
 
 const part = /^(0|[1-9][0-9]{0,4}):([^:]*):([^:]*)$/;
 const item = /^([0-9a-f]{1,12})-(0|[1-9][0-9]{0,15})$/;
+
+interface OneKey {
+  readonly key: string;
+  readonly roots: number;
+}
 
 /** What has been seen of one partition: entries by origin, and quorum-less writes that no position covers yet. */
 interface SeenPart {
@@ -56,15 +61,21 @@ export class CausalToken {
     return { positions: Array.from(known.positions, ([origin, sequence]) => ({ origin, sequence })), dots: known.dots };
   }
 
-  /** The caller gets an answer that rests on this. */
-  fold({ partition, positions, promoted }: Seen['partitions'][number]): void {
+  /**
+   * The caller gets an answer that rests on this. `only`: it is about one key, in a region that began with so many partitions. What came of the
+   * partition by splits and has other keys would only take room.
+   */
+  fold({ partition, positions, promoted }: Seen['partitions'][number], only: OneKey | null = null): void {
     const known = this.#part(partition);
-    for (const { origin, sequence } of positions) {
+    for (const { origin, sequence } of only === null ? positions : positionsOfKey(positions, only.key, only.roots)) {
       known.positions.set(origin, Math.max(sequence, known.positions.get(origin) ?? 0));
     }
     // Those are settled in entries that these positions cover.
     known.dots = known.dots.filter(
-      ({ replica, sequence }) => replica !== promoted.replica || sequence > promoted.sequence,
+      (dot) =>
+        dot.replica !== promoted.replica ||
+        dot.sequence > promoted.sequence ||
+        (only !== null && !isOfKey(dot, only.key, only.roots)),
     );
   }
 

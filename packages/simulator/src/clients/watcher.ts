@@ -1,5 +1,6 @@
-import { compareText, randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import { compareText, hashText, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Answer, RequestHandle, WatchAnswer } from '@skerry/replica';
+import type { Plan } from '../plan.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { textOf } from './caller.ts';
@@ -120,7 +121,12 @@ export class Watcher {
       if (value === null) this.#state.delete(key);
       else this.#state.set(key, value);
     }
-    this.#told.push({ from: positionsOf(this.#cursor), to: positionsOf(cursor), lastOnly: this.#afterReset, changes });
+    this.#told.push({
+      from: positionsOf(this.#cursor, this.#world.plan),
+      to: positionsOf(cursor, this.#world.plan),
+      lastOnly: this.#afterReset,
+      changes,
+    });
     this.#afterReset = false;
     this.#cursor = cursor;
   }
@@ -128,10 +134,11 @@ export class Watcher {
 
 /** What was left out, added or told in another order, key by key. */
 function differences({ from, to, lastOnly, changes }: Told, committed: readonly Committed[]): string[] {
-  const wanted = committed.filter(
-    ({ key, partition, index }) =>
-      key.startsWith(prefix) && index > (from[partition] ?? 0) && index <= (to[partition] ?? 0),
-  );
+  const wanted = committed.filter(({ key, index }) => {
+    // Of the partition that has the key in the end: a half may be told of later than the other one, also what the whole did.
+    const partition = hashText(key) % to.length;
+    return key.startsWith(prefix) && index > (from[partition] ?? 0) && index <= (to[partition] ?? 0);
+  });
   const keys = new Set([...wanted, ...changes].map(({ key }) => key));
   return [...keys].flatMap((key) => {
     const of = (list: readonly Change[]): string[] => {
@@ -147,11 +154,15 @@ function differences({ from, to, lastOnly, changes }: Told, committed: readonly 
 }
 
 /** A cursor names the entry of each partition up to which all was told; read apart from the code that writes it. */
-function positionsOf(cursor: string): number[] {
-  return cursor === ''
-    ? []
-    : cursor
-        .slice(cursor.indexOf(':') + 1)
-        .split('.')
-        .map((part) => Number.parseInt(part, 36));
+function positionsOf(cursor: string, { partitionCount, splits }: Plan): number[] {
+  if (cursor === '') return [];
+  const texts = cursor.slice(cursor.indexOf(':') + 1).split(/[._]/);
+  const positions: number[] = [];
+  // A partition that the cursor does not know yet goes on from where the one is that it will come of.
+  for (let id = 0, modulus = partitionCount; id < (splits?.count ?? partitionCount); id++) {
+    if (id === 2 * modulus) modulus *= 2;
+    const text = texts[id] ?? '';
+    positions.push(text === '' ? (positions[id - modulus] ?? 0) : Number.parseInt(text, 36));
+  }
+  return positions;
 }

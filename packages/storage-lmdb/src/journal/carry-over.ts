@@ -1,5 +1,6 @@
-import type { StorageWrite } from '@skerry/replica';
+import { hasSplit, type StorageWrite } from '@skerry/replica';
 import { commitGroup, type Environment } from '../environment.ts';
+import { StorageOpenError } from '../errors.ts';
 import {
   formatVersion,
   formatWithoutJournal,
@@ -56,6 +57,12 @@ export async function removeJournal({ folder, environment, identity }: Folder): 
   const disk = new FolderDisk(folder);
   const state = readJournalState(environment);
   if (state !== null) await emptyJournal({ disk, environment }, state);
+  // Only now does the tree have all.
+  if (hasSplit(new LmdbReader(environment, () => {}, null)))
+    throw new StorageOpenError(
+      'FORMAT_VERSION',
+      `partitions of ${folder} have split, which no older build can read. It still opens with this one`,
+    );
   await commitGroup(environment, [encodeJournalState(null)]);
   await removeEmptyFiles(disk);
   setRecord(environment, identity, formatWithoutJournal);

@@ -15,10 +15,10 @@ export const exchange: Changes<ExchangeCommand> = {
   mergeValues: {
     code: 18,
     fields: { region, positions: positionsLayout, values: valuesLayout },
-    apply({ regions, values }, merged) {
+    apply({ regions, values, owns }, merged) {
       // Asked for before this region was told that it is out; what it is given now is compared with what is there.
       if (regions.isReplacing()) return;
-      for (const { key, value } of merged.values) values.mergeExchanged(key, value, merged);
+      for (const { key, value } of merged.values) if (owns(key)) values.mergeExchanged(key, value, merged);
     },
   },
   adopt: {
@@ -42,10 +42,10 @@ export const exchange: Changes<ExchangeCommand> = {
       values: list(record<ReplacedValues['values'][number]>({ key: text, value: optional(bytes) })),
       graves: valuesLayout,
     },
-    apply({ header, regions, values }, replaced) {
+    apply({ header, regions, values, owns }, replaced) {
       if (header.reseeding === null) return;
       regions.replaces();
-      for (const { key, value } of replaced.values) values.replace(key, value, replaced);
+      for (const { key, value } of replaced.values) if (owns(key)) values.replace(key, value, replaced);
       values.graves.take(replaced.graves);
     },
   },

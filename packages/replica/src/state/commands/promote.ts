@@ -21,18 +21,20 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
   // While the state is being replaced, writes stay pending.
   if (header.context.has(dot) || header.reseeding !== null) return;
   outcome.settled.push({ dot, key });
+  // It was accepted before a split. Both halves hear of it, so that neither misses a number.
+  if (!machine.owns(key)) return values.settle(dot);
   const session = machine.sessionOf(id, header.sessionQuorumlessHorizonMs);
   if (session === null) return reject(machine, write, 'SESSION_EXPIRED');
   sessions.setQuorumless(id.client, session);
-  if (session.done.has(id.sequence)) {
+  const fate = sessions.fateOf(id);
+  if (fate !== null) {
     // Its client had it fenced: that told that it is not applied, so it is not, but it was acknowledged too.
-    if (!session.promoted.has(id.sequence)) return reject(machine, write, 'FENCED');
+    if (fate === 'done') return reject(machine, write, 'FENCED');
     // The client's retry was accepted by two nodes; the other copy was here first, and what became of it became of this one.
     const first = receipts.firstOf(id);
     if (first !== null) machine.copies.add(op, first.dot, values.read(key)?.value ?? null);
     if (first === null || !values.replaceFirst(write, first.dot)) values.settle(dot);
-    const state = session.superseded.has(id.sequence) ? 'superseded' : 'promoted';
-    receipts.settle({ dot, receipt: first?.receipt ?? { state, stamp: null, reason: null }, write: null });
+    receipts.settle({ dot, receipt: first?.receipt ?? { state: fate, stamp: null, reason: null }, write: null });
     return;
   }
   const receipt = values.promote({ ...write, op: machine.copies.rename(op) });

@@ -9,6 +9,7 @@ import { list } from '../record.ts';
 import type { CommandResult, TxnResult } from '../result.ts';
 import type { Session } from '../sessions.ts';
 import {
+  attemptId,
   ending,
   nameLayout,
   participantsOf,
@@ -45,6 +46,8 @@ export type SpanningCommand =
   | ({ readonly kind: 'txnDecide'; readonly id: CommandId } & Preparation)
   /** To its home: is it over? A node asks that has to answer its client, or `holders`, which are told if it was given up. */
   | { readonly kind: 'txnAsk'; readonly id: CommandId; readonly holders: readonly PartitionId[] }
+  /** The same from holders, of one whose plan is not 0. */
+  | { readonly kind: 'txnAskOf'; readonly name: SpanningName; readonly holders: readonly PartitionId[] }
   /** From its home to each other participant. */
   | ({ readonly kind: 'txnEnd' } & End)
   /** The same of one that other regions are to see as a whole. */
@@ -82,14 +85,12 @@ export const spanning: Changes<SpanningCommand> = {
   txnAsk: {
     code: 27,
     fields: { id: commandId, holders: list(partition) },
-    apply(machine, { id, holders }) {
-      const session = machine.sessionOf(id, machine.header.sessionHorizonMs);
-      if (session !== null && !isOver(session, id)) return;
-      const result = session === null ? null : machine.resultOf(session, id);
-      const code = session === null || session.revived ? 'SESSION_EXPIRED' : 'SEQUENCE_ANSWERED';
-      machine.outcome.results.push({ id, result: result ?? { kind: 'error', code } });
-      if (holders.length > 0) giveUp(machine, { id, home: machine.partition }, holders);
-    },
+    apply: (machine, { id, holders }) => ask(machine, { id, home: machine.partition, plan: 0 }, holders),
+  },
+  txnAskOf: {
+    code: 34,
+    fields: { name: nameLayout, holders: list(partition) },
+    apply: (machine, { name, holders }) => ask(machine, name, holders),
   },
   txnEnd: {
     code: 28,
@@ -114,48 +115,88 @@ export const spanning: Changes<SpanningCommand> = {
   },
 };
 
+function ask(machine: Machine, name: SpanningName, holders: readonly PartitionId[]): void {
+  const { id } = name;
+  const session = machine.sessionOf(id, machine.header.sessionHorizonMs);
+  if (session === null || isOver(session, id)) {
+    const result = session === null ? null : machine.resultOf(session, id);
+    const code = session === null || session.revived ? 'SESSION_EXPIRED' : 'SEQUENCE_ANSWERED';
+    machine.outcome.results.push({ id, result: result ?? { kind: 'error', code } });
+  } else if (!isOutdated(machine, name)) return;
+  if (holders.length > 0) giveUp(machine, name, holders);
+}
+
+/** At its home: the attempt was given up for a split, and the write is still open. */
+function isOutdated({ sessions }: Machine, name: SpanningName): boolean {
+  return sessions.fateOf(attemptId(name)) !== null;
+}
+
+/** What is still on its way comes too late. */
+function noteEnd(machine: Machine, id: CommandId): void {
+  const session = machine.ownSessionOf(id);
+  if (!session.done.has(id.sequence))
+    machine.sessions.finish(id.client, session, { sequence: id.sequence, result: { kind: 'notApplied' } });
+}
+
 function finish(machine: Machine, { id, name, end }: End, whole: Whole | undefined): void {
-  const { header, sessions, outcome } = machine;
+  const { header, outcome } = machine;
   const one = machine.spanning.prepared.get(textOfName(name));
   if (one !== undefined) {
-    // What took effect now would be gone when the state is replaced. Its home says it again.
-    if (header.reseeding !== null) return;
+    // What took effect now would be gone when the state is replaced. Its home says it again. But a region takes a state only from one
+    // with the same slices, so a split cannot wait for that: then it stands in the new log, which is applied once more.
+    if (header.reseeding !== null && header.split.stage !== 'closes') return;
     note(machine, one.preparation.txn, { end, whole });
     carryOut(machine, one.preparation, end);
     machine.spanning.release(textOfName(name));
   }
-  // What is still on its way comes too late.
-  const session = machine.sessionOf(id, header.sessionHorizonMs);
-  if (session !== null && !session.done.has(id.sequence))
-    sessions.finish(id.client, session, { sequence: id.sequence, result: { kind: 'notApplied' } });
+  noteEnd(machine, id);
   outcome.ended.push(name);
 }
 
 /** Its keys are free: whoever held them has gone before this is called. */
 function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly id: CommandId }): void {
   const { header, partition: here } = machine;
-  const session = machine.sessionOf(id, header.sessionHorizonMs);
+  // Should another one take a copy that comes after it has forgotten the end, the home gives that up.
+  const session = here === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.ownSessionOf(id);
   const participants = participantsOf(txn);
-  if (session === null || isOver(session, id)) {
+  if (session === null || isOver(session, id) || (here === txn.home && isOutdated(machine, txn))) {
     // Its client has had it fenced. Or this is a late copy: then the others know the end, and say so.
     if (here === txn.home) giveUp(machine, txn, participants);
     return;
   }
-  if (header.reseeding !== null) return;
+  if (header.reseeding !== null) {
+    if (here === txn.home && header.split.stage === 'closes') refuse(machine, txn, session);
+    return;
+  }
   noteFeature(spanningFeature, header);
   const isKnown = machine.spanning.prepared.has(textOfName(txn));
+  // It is said again, after the split.
+  if (!isKnown && header.split.stage === 'closes') return;
   const all = isKnown ? votes : [...votes, voteOf(machine, { txn, votes })];
   if (here === txn.home && all.length === participants.length) return decide(machine, { txn, votes: all }, session);
   if (isKnown) return;
   machine.spanning.prepare({ preparation: { txn, votes: all }, touch: touchOfTxn(partOf(txn, here)) });
 }
 
+/** As any write while the state is being replaced; a split waits for its keys. */
+function refuse(machine: Machine, txn: SpanningTxn, session: Session): void {
+  const { id } = txn;
+  const result = { kind: 'notApplied' } as const;
+  machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
+  machine.outcome.results.push({ id, result });
+  giveUp(machine, txn, participantsOf(txn));
+}
+
 /** All participants hold their keys, so this is the moment at which it takes effect. */
 function decide(machine: Machine, { txn, votes }: Preparation, session: Session): void {
-  const { id, home } = txn;
+  const { id, home, plan } = txn;
   const succeeded = votes.every((vote) => vote.holds);
   const branch = succeeded ? 'then' : 'otherwise';
   const refusal = votes.map((vote) => vote[branch].refusal).find((code) => code !== null) ?? null;
+  if (refusal === 'MOVED' || votes.some((vote) => vote.then.refusal === 'MOVED')) {
+    noteEnd(machine, attemptId(txn));
+    return giveUp(machine, txn, participantsOf(txn));
+  }
   const result: CommandResult =
     refusal === null
       ? { kind: 'txn', succeeded, results: resultsOf(txn, votes, branch) }
@@ -169,15 +210,15 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   carryOut(machine, { txn, votes }, end);
   machine.spanning.release(textOfName(txn));
   const left = participantsOf(txn).filter((one) => one !== home);
-  machine.spanning.decide({ name: { id, home }, end, left, whole });
+  machine.spanning.decide({ name: { id, home, plan }, end, left, whole });
 }
 
 /** It is over, and these may not know it. Of what was decided they are told that. */
-function giveUp({ spanning: all }: Machine, { id, home }: SpanningName, holders: readonly PartitionId[]): void {
-  const text = textOfName({ id, home });
+function giveUp({ spanning: all }: Machine, { id, home, plan }: SpanningName, holders: readonly PartitionId[]): void {
+  const text = textOfName({ id, home, plan });
   if (all.decisions.has(text)) return;
   all.release(text);
-  all.decide({ name: { id, home }, end: 'neither', left: holders.filter((one) => one !== home) });
+  all.decide({ name: { id, home, plan }, end: 'neither', left: holders.filter((one) => one !== home) });
 }
 
 function isOver(session: Session, { sequence }: CommandId): boolean {
@@ -187,6 +228,10 @@ function isOver(session: Session, { sequence }: CommandId): boolean {
 function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
   const { compares, then, otherwise } = partOf(txn, machine.partition);
   const stamp = machine.values.nextStamp();
+  if ([...compares, ...then, ...otherwise].some(({ key }) => !machine.owns(key))) {
+    const moved = { refusal: 'MOVED', results: [] } as const;
+    return { partition: machine.partition, holds: false, then: moved, otherwise: moved, stamp };
+  }
   // Whatever is written meanwhile has later ones.
   machine.header.clock = stamp;
   const branchOf = (name: 'then' | 'otherwise', all: readonly SpanningOperation[]): Vote['then'] => {

@@ -1,0 +1,75 @@
+import type { NodeStatus } from '@skerry/protocol';
+import { Command } from 'commander';
+import {
+  callOptions,
+  onSession,
+  parseIndex,
+  withConnection,
+  withDeadline,
+  type CliContext,
+  type DeadlineFlags,
+  type Session,
+} from '../command.ts';
+import { exitCode } from '../exit-code.ts';
+import { formatJson, formatTable } from '../output.ts';
+import type { ConnectionFlags } from '../settings.ts';
+
+const progressEveryMs = 2_000;
+
+export function partitionsCommand(context: CliContext): Command {
+  const partitions = new Command('partitions').addHelpText(
+    'after',
+    `
+Examples:
+  skerry partitions ls
+  skerry partitions split --to 16`,
+  );
+  for (const make of [listCommand, splitCommand]) partitions.addCommand(make(context));
+  return partitions;
+}
+
+function listCommand(context: CliContext): Command {
+  const command = withConnection(new Command('ls')).description('list them, with their leaders and holders');
+  return onSession<ConnectionFlags>(context, command, async ({ db, terminal, output }) => {
+    const { partitions } = await db.status({ signal: terminal.interrupted });
+    const rows = partitions.map(({ partition, leader, voters, learners }) => ({ partition, leader, voters, learners }));
+    terminal.out(
+      output === 'json'
+        ? formatJson(rows)
+        : formatTable(rows, [
+            { heading: 'PARTITION', cell: ({ partition }) => partition },
+            { heading: 'LEADER', cell: ({ leader }) => leader },
+            { heading: 'HOLDERS', cell: ({ voters }) => voters.join(' ') || null },
+            { heading: 'LEARNERS', cell: ({ learners }) => learners.join(' ') || null },
+          ]),
+    );
+    return exitCode.valid;
+  });
+}
+
+function splitCommand(context: CliContext): Command {
+  const command = withDeadline(withConnection(new Command('split')))
+    .description('split each in two while clients go on; other regions follow. They never join again')
+    .requiredOption('--to <number>', 'so many in the end: twice as many as now, or four times, and so on', parseIndex);
+  return onSession<ConnectionFlags & DeadlineFlags & { to: number }>(context, command, async (session, flags) => {
+    const { db, terminal, output } = session;
+    const startMs = performance.now();
+    const timer = setInterval(() => {
+      // Another call at the same time; what it comes to is told by the split itself.
+      void tellProgress(session, flags.to, startMs).catch(() => {});
+    }, progressEveryMs);
+    try {
+      await db.splitPartitions(flags.to, callOptions(flags, terminal));
+    } finally {
+      clearInterval(timer);
+    }
+    terminal.out(output === 'json' ? formatJson({ partitions: flags.to }) : `${flags.to} partitions\n`);
+    return exitCode.valid;
+  });
+}
+
+async function tellProgress({ db, terminal }: Session, count: number, startMs: number): Promise<void> {
+  const { partitions }: NodeStatus = await db.status({ signal: terminal.interrupted });
+  const seconds = Math.round((performance.now() - startMs) / 1_000);
+  terminal.err(`splitting for ${seconds} s: ${partitions.length} of ${count} partitions are there or being made\n`);
+}

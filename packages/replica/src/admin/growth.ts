@@ -1,0 +1,110 @@
+import type { RegionId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import type { Places } from '../placement/places.ts';
+import { encodeLinkFrame } from '../regions/link-message.ts';
+import { features, featuresLog, splitFeature } from '../state/features.ts';
+import { numberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../turn/validate.ts';
+import type { Admin } from './admin.ts';
+import { Gauge } from './gauge.ts';
+
+const againMs = 500;
+
+interface GrowthParts {
+  readonly partitions: readonly Partition[];
+  readonly places: Places;
+  readonly admin: Admin;
+}
+
+/** How many partitions the region wants: as many as an operator asks for, as its size and load call for, or as another region has. */
+export class Growth {
+  readonly #turn: Turn;
+  readonly #parts: GrowthParts;
+  readonly #gauge: Gauge;
+  #proposedMs = Number.NEGATIVE_INFINITY;
+  #toldMs = Number.NEGATIVE_INFINITY;
+
+  constructor(turn: Turn, parts: GrowthParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+    this.#gauge = new Gauge(turn);
+  }
+
+  /** Answers once the region has `count` partitions, each with a leader. */
+  request(count: number, timeoutMs: number | null, asking: Asking): Refusal | null {
+    const refusal = this.#refusalOf(count);
+    if (refusal !== null) return refusal;
+    const { partitions, places, admin } = this.#parts;
+    const { slices } = this.#turn;
+    const isDone = (): boolean =>
+      slices.all().length >= count &&
+      partitions.every(({ id, leader }) => (places.isAway(id) ? (places.groupOf(id)?.term ?? 0) > 0 : leader !== null));
+    admin.until({ isDone, act: () => this.#want(count), timeoutMs, asking });
+    return null;
+  }
+
+  /** Regions exchange nothing while their partitions differ, so the one with fewer follows. */
+  heardOf(from: RegionId, count: number): void {
+    const { slices, featuresOf } = this.#turn;
+    // Also one that is evicted: it could not come back otherwise. A member that is away is not waited for; all had said that they can.
+    const isKnown = this.#first.state.header.regions.has(from);
+    const canSplit = [...featuresOf.values()].every((known) => known.has(splitFeature));
+    if (isKnown && canSplit && count <= slices.roots * splitFactorMax) this.#want(count);
+  }
+
+  tick(): void {
+    const { slices, now, link } = this.#turn;
+    const first = this.#first;
+    const wanted = this.#wanted;
+    if (this.#gauge.isAnyTooLarge(this.#parts.partitions, wanted) && this.#refusalOf(2 * wanted) === null)
+      this.#want(2 * wanted);
+    if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#toldMs < againMs) return;
+    // So that all regions copy at the same time. Any frame of the new slices would do.
+    this.#toldMs = now.monoMs;
+    const number = numberOf({ id: first.id, modulus: wanted }, slices.roots);
+    const frame = encodeLinkFrame(number, { kind: 'pull', origin: featuresLog, from: features.length, again: false });
+    for (const region of first.state.header.regions.keys()) link.send(region, frame);
+  }
+
+  get #first(): Partition {
+    return this.#parts.partitions[0] as Partition;
+  }
+
+  get #wanted(): number {
+    return Math.max(this.#turn.slices.count, this.#first.state.header.split.wanted);
+  }
+
+  #want(count: number): void {
+    const { monoMs } = this.#turn.now;
+    if (count <= this.#wanted || monoMs - this.#proposedMs < againMs) return;
+    this.#proposedMs = monoMs;
+    this.#parts.admin.propose({ kind: 'partitionsWanted', count });
+  }
+
+  #refusalOf(count: number): Refusal | null {
+    const wanted = this.#wanted;
+    const { slices } = this.#turn;
+    const { state, links } = this.#first;
+    if (count === wanted) return null;
+    if (count < wanted)
+      return { code: 'BAD_REQUEST', detail: `there are ${wanted} partitions, and they do not join again` };
+    const regionCount = state.header.regions.size + 1;
+    const max = partitionCountMax(slices.roots, regionCount);
+    if (count > max) {
+      const began = `${regionCount} region${regionCount === 1 ? '' : 's'} that began with ${slices.roots}`;
+      return { code: 'LIMIT_EXCEEDED', detail: `${began} can have ${max} partitions at most` };
+    }
+    if (!Number.isInteger(Math.log2(count / wanted)))
+      return {
+        code: 'BAD_REQUEST',
+        detail: `each partition splits in two: ${wanted} become ${2 * wanted}, then ${4 * wanted}`,
+      };
+    if (links.agreements.has(splitFeature)) return null;
+    return {
+      code: 'UPGRADE_FIRST',
+      detail: 'no split before every node of every region is up, with a version that can do it',
+    };
+  }
+}

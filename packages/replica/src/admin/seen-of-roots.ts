@@ -1,0 +1,81 @@
+import type { PartitionId, ReplicaId } from '@skerry/base';
+import type { Dot } from '@skerry/crdt';
+import type { Quorumless } from '../offline/quorumless.ts';
+import type { Partition } from '../partition.ts';
+import type { Places } from '../placement/places.ts';
+import { halvesOf, meant, rankOf, shown, writerIn, type Position, type Slice } from '../state/slice.ts';
+import type { Seen } from '../turn/replica-api.ts';
+import type { Turn } from '../turn/turn.ts';
+
+interface Parts {
+  readonly turn: Turn;
+  readonly partitions: readonly Partition[];
+  readonly places: Places;
+  readonly quorumless: Quorumless;
+}
+
+/** By the rank of a slice and by log, how far it is applied. */
+type Ranked = Map<number, Map<ReplicaId, number>>;
+
+/** What a node has applied of each partition, as clients are told it: they know the roots alone. */
+export function seenOfRoots({ version, partitions }: Seen, parts: Parts): Seen {
+  const { slices } = parts.turn;
+  const ofRoot = ({ partition: root }: Seen['partitions'][number]): Seen['partitions'][number] => {
+    const family = slices.familyOf(root);
+    const ranked: Ranked = new Map();
+    for (const mark of family.flatMap((id) => partitions[id]?.positions ?? []))
+      raise(ranked, meant.rank(mark), meant.position(mark));
+    addWholes(ranked, { id: root, modulus: slices.roots }, parts.turn);
+    const positions = [...ranked].flatMap(([rank, logs]) =>
+      Array.from(logs, ([origin, sequence]) => shown.position({ origin, sequence }, rank)),
+    );
+    return { partition: root, positions, promoted: promotedIn(family, parts) };
+  };
+  return { version, partitions: partitions.slice(0, slices.roots).map(ofRoot) };
+}
+
+function raise(ranked: Ranked, rank: number, { origin, sequence }: Position): void {
+  // Shown with a rank it would be more than nothing, and a region that never heard of that log would lack it for ever.
+  if (sequence === 0) return;
+  const logs = ranked.get(rank) ?? new Map<ReplicaId, number>();
+  ranked.set(rank, logs.set(origin, Math.max(sequence, logs.get(origin) ?? 0)));
+}
+
+/** A session may have seen a slice before it split. The node has as much of that as of the half that lags. */
+function addWholes(ranked: Ranked, slice: Slice, turn: Turn): ReadonlyMap<ReplicaId, number> {
+  const rank = rankOf(slice, turn.slices.roots);
+  if (turn.slices.of(slice.id).modulus > slice.modulus) {
+    const [stays, goes] = halvesOf(slice).map((half) => addWholes(ranked, half, turn));
+    for (const [origin, sequence] of stays ?? []) {
+      const other = goes?.get(origin);
+      if (other !== undefined) raise(ranked, rank, { origin, sequence: Math.min(sequence, other) });
+    }
+  }
+  return ranked.get(rank) ?? new Map();
+}
+
+/**
+ * Up to which of its dots, as they are shown, all that this node has accepted is settled. One that it accepts later may be lower, in another
+ * slice; so what is seen is told anew with each.
+ */
+function promotedIn(family: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
+  const { slices, options } = turn;
+  const { replica } = options;
+  if (family.some((id) => places.isAway(id))) return { replica, sequence: 0 };
+  let open = Number.POSITIVE_INFINITY;
+  let last = 0;
+  for (const id of family)
+    for (let modulus = slices.roots; modulus <= slices.of(id).modulus; modulus *= 2) {
+      const slice = { id: (id % modulus) as PartitionId, modulus };
+      const rank = rankOf(slice, slices.roots);
+      const writer = writerIn(replica, rank);
+      const accepted = quorumless.lastIn(slice);
+      const settled = partitions[id]?.context.maxOf(writer) ?? 0;
+      if (settled > 0 || accepted > 0) {
+        const { sequence } = shown.dot({ replica: writer, sequence: settled }, rank);
+        if (settled < accepted) open = Math.min(open, sequence);
+        last = Math.max(last, sequence);
+      }
+    }
+  return { replica, sequence: Math.min(open, last) };
+}

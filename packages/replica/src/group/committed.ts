@@ -1,0 +1,39 @@
+import { Fifo } from '@skerry/base';
+import type { ConfigState, Entry, Output } from '@skerry/raft';
+import type { Turn } from '../turn/turn.ts';
+
+/** Entries that are committed and not yet applied, in order. */
+export class Committed {
+  readonly #turn: Turn;
+  /** `config`: comes into force with the entry. */
+  readonly #entries: Fifo<{ readonly entry: Entry; readonly config: ConfigState | null }> = new Fifo();
+
+  constructor(turn: Turn) {
+    this.#turn = turn;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  add({ committed, config }: Output): void {
+    const last = committed.at(-1);
+    for (const entry of committed) this.#entries.push({ entry, config: entry === last ? config : null });
+  }
+
+  clear(): void {
+    this.#entries.clear();
+  }
+
+  /** The first one of a turn in any case, more as long as that has time and `apply` answers true. False: none was applied. */
+  apply(apply: (entry: Entry, config: ConfigState | null) => boolean): boolean {
+    const turn = this.#turn;
+    if (this.isEmpty || (turn.hasApplied && !turn.hasTime())) return false;
+    turn.hasApplied = true;
+    for (let next = this.#entries.peek(); next !== undefined; next = this.#entries.peek()) {
+      this.#entries.shift();
+      if (!apply(next.entry, next.config) || this.isEmpty || !turn.hasTime()) break;
+    }
+    return true;
+  }
+}

@@ -1,0 +1,43 @@
+import type { PartitionId } from '@skerry/base';
+import { simpleConfig, type Raft, type SnapshotMeta } from '@skerry/raft';
+import { joiningConfig, standAlone } from './membership.ts';
+import { openRaft } from './open-raft.ts';
+import { isForgotten, StoredLog } from './stored-log.ts';
+import { isPlacedElsewhere } from '../state/placement.ts';
+import { StateMachine } from '../state/state-machine.ts';
+import { raftKeys } from '../store/keys.ts';
+import type { Turn } from '../turn/turn.ts';
+
+/** The log of a new cluster starts behind this position, so that a node that joins always gets the first members by snapshot. */
+export const logStart = { index: 1, term: 1 };
+
+interface OpenGroup {
+  readonly generation: number;
+  readonly state: StateMachine;
+  readonly log: StoredLog;
+  readonly raft: Raft;
+}
+
+/** State, log and raft of a partition as they are stored, or as they are in the beginning. */
+export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => SnapshotMeta | null): OpenGroup {
+  const { options, store, slices } = turn;
+  const generation = store.get(raftKeys(id).generation)?.[0] ?? 0;
+  // Whoever left the group once founds it no more, and nobody founds one that comes of a split.
+  const founders = id >= slices.roots || isForgotten(store, id) ? null : options.bootstrap;
+  const config = founders === null ? joiningConfig : simpleConfig(founders);
+  const initial = founders === null ? { index: 0, term: 0 } : logStart;
+  const state = new StateMachine(store, {
+    region: options.region,
+    partition: id,
+    generation,
+    initial: { config, applied: initial.index, term: initial.term },
+  });
+  const log = new StoredLog(store, id, { initial, newestSnapshot });
+  const isMissing = id >= slices.roots && state.applied === 0;
+  if (options.isSoleVoter === true && !isMissing && !isPlacedElsewhere(store, id, options.node))
+    standAlone(state, log, options.node);
+  // After a crash between the two: what the log has not, the feed has not either.
+  state.trimFeed(log.firstIndex() - 1);
+  const raft = openRaft(turn, log, { config: state.header.config, applied: state.applied, initial });
+  return { generation, state, log, raft };
+}

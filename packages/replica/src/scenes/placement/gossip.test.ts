@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest';
+import { k1, region } from '../../testing/spanning.ts';
+import { get, set, valueOf, type World } from '../../testing/world.ts';
+
+const partition = 1;
+const isHere = (world: World, name: string): boolean => world.replica(name).partitionsForTests[partition]!.isHere;
+
+function placed(): World {
+  const world = region({ nodeCount: 7, replication: 3, timing: { replaceAfterMs: 3_000 } });
+  world.until(() => world.names.filter((name) => isHere(world, name)).length === 3, 60_000);
+  // Leaders have moved to where they stay.
+  world.run(12_000);
+  return world;
+}
+
+describe('gossip', () => {
+  it('tells every node within 2 s of one that stands still, though its connections are up, and then that it is back', () => {
+    const world = placed();
+    const others = world.names.filter((name) => name !== 'n4');
+    const told = (count: number) => (): boolean =>
+      others.every((name) => world.replica(name).metrics()['members_dead'] === count);
+    world.passes = (from, to) => from !== 'n4' && to !== 'n4';
+    world.until(told(1), 2_000, 'the news');
+    for (const name of others) expect(world.replica(name).status().peers).not.toContain('n4');
+    world.passes = () => true;
+    world.until(told(0), 2_000, 'that it is back');
+  });
+
+  it('keeps its copies for a node that the leader of partition 0 alone cannot reach', () => {
+    const world = placed();
+    const first = world.awaitLeader(0);
+    const holder = world.names.find((name) => name !== first && isHere(world, name))!;
+    world.cut(first, holder);
+    world.run(8_000);
+    expect(world.leader(0)).toBe(first);
+    expect(
+      world
+        .replica(first)
+        .partitionsForTests[0]!.state.placement.table()!
+        .holders.get(partition as never),
+    ).toContain(holder);
+  });
+
+  it('tells who leads to a node that is cut off from that leader', () => {
+    const world = placed();
+    world.settle(world.call('n1', set(k1, 'there')));
+    const asked = world.names.find((name) => !isHere(world, name))!;
+    const leader = world.awaitLeader(partition);
+    const next = world.names.find((name) => name !== leader && isHere(world, name))!;
+    world.cut(asked, next);
+    world.settle(world.call(leader, { kind: 'transferLeadership', partition, to: next }));
+    world.until(() => world.replica(asked).status().partitions[partition]!.leader === next, 2_000, 'the news');
+    expect(valueOf(world.settle(world.call(asked, get(k1))))).toBe('there');
+  });
+
+  it('is not spoken where every node holds everything', () => {
+    const world = region({ replication: 3 });
+    const kinds = new Set<string>();
+    world.passes = (_, __, { kind }) => kinds.add(kind).size > 0;
+    world.run(5_000);
+    expect([...kinds]).not.toContain('gossip');
+  });
+});

@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest';
+import type { Causality } from '@skerry/api';
+import { RegionsWorld } from '../../testing/regions-world.ts';
+import { put, read, txn, valuesOf } from '../../testing/spanning.ts';
+import { goes, isSplit, manyKeys, stays } from '../../testing/splits.ts';
+import { get, set, valueOf } from '../../testing/world.ts';
+
+function regions(linkHasLog = false): RegionsWorld {
+  const all = new RegionsWorld({ nodes: [3, 1], linkHasLog });
+  all.awaitLeaders();
+  // They have told each other what they can do.
+  all.run(3_000);
+  return all;
+}
+
+const mismatches = (all: RegionsWorld): number[] =>
+  all.regions.flatMap((region) =>
+    all.world(region).names.map((name) => all.world(region).replica(name).metrics()['region_exchanges_total']!),
+  );
+
+/** r1 splits while r2 hears nothing. */
+function splitApart(all: RegionsWorld, count: number): void {
+  const done = all.call('r1', { kind: 'splitPartitions', count }, { client: 'operator' });
+  expect(all.settle(done)).toEqual({ kind: 'done' });
+  expect(isSplit(all.world('r2'), 1)).toBe(true);
+}
+
+describe('regions whose partitions split', () => {
+  it.each([false, true])('follow each other, and go on with their logs (the link has one: %s)', (linkHasLog) => {
+    const all = regions(linkHasLog);
+    all.cut('r1', 'r2');
+    const write = (value: string): void => {
+      for (const region of ['r1', 'r2'])
+        for (const key of manyKeys) all.ask(region, set(`${key}/${region}/${value}`, value));
+    };
+    write('before');
+    splitApart(all, 4);
+    write('after');
+    all.heal();
+    all.until(() => isSplit(all.world('r2'), 4) && all.isConverged());
+    expect(all.states().get('r2/n1')!.split('\n')).toHaveLength(4 * manyKeys.length);
+    all.run(3_000);
+    // The sums of the halves are right: nobody had to compare states.
+    expect(mismatches(all)).toEqual([0, 0, 0, 0]);
+  });
+
+  it('follow while one of their nodes is down', () => {
+    const all = regions();
+    all.world('r1').crash('n3');
+    expect(all.ask('r2', { kind: 'splitPartitions', count: 2 })).toEqual({ kind: 'done' });
+    all.ask('r2', set(goes, 'x'));
+    all.until(() => isSplit(all.world('r1'), 2) && all.isConverged());
+  });
+
+  it('take no further region where sessions could not keep what they saw of all', () => {
+    const all = new RegionsWorld({ nodes: [1, 1], joined: 1 });
+    all.awaitLeaders();
+    expect(all.ask('r1', { kind: 'splitPartitions', count: 32 })).toEqual({ kind: 'done' });
+    const added = all.ask('r1', { kind: 'addRegion', region: all.regions[1]!, urls: ['ws://r2'] });
+    expect(added).toMatchObject({ code: 'LIMIT_EXCEEDED' });
+  });
+
+  it('show at once what a transaction wrote in both halves before they were apart', () => {
+    const all = regions();
+    all.cut('r1', 'r2');
+    all.ask('r1', txn([put(stays, 'new'), put(goes, 'new')]));
+    splitApart(all, 2);
+    // The slice of number 2 is partition 1 of two.
+    all.passes = (_, __, message, number) => message.kind !== 'entries' || number !== 2;
+    all.heal();
+    all.until(() => isSplit(all.world('r2'), 2));
+    all.run(3_000);
+    expect(valuesOf(all.ask('r2', read(stays, goes)))).toEqual([null, null]);
+    all.passes = () => true;
+    all.until(() => all.isConverged());
+    expect(valuesOf(all.ask('r2', read(stays, goes)))).toEqual(['new', 'new']);
+  });
+
+  it.each([true, false])(
+    'let a session read what it saw elsewhere, or say that they cannot (before the split: %s)',
+    (isBefore) => {
+      const all = regions();
+      all.cut('r1', 'r2');
+      if (!isBefore) splitApart(all, 2);
+      all.ask('r1', set(goes, 'seen'));
+      const [{ positions }] = all.world('r1').replica('n1').seen().partitions as unknown as [Causality];
+      if (isBefore) splitApart(all, 2);
+      const readAfter = (key: string) =>
+        all.settle(
+          all.world('r2').callAfter('n1', get(key, false), { after: { positions, dots: [] }, timeoutMs: 500 }),
+        );
+      expect(readAfter(goes)).toMatchObject({ behind: true });
+      all.passes = (_, __, message, number) => message.kind !== 'entries' || number !== 2;
+      all.heal();
+      all.until(() => isSplit(all.world('r2'), 2));
+      all.run(2_000);
+      // Whatever key it reads: clients conclude that the node has all of the root.
+      for (const key of [stays, goes]) expect(readAfter(key)).toMatchObject({ behind: true });
+      all.passes = () => true;
+      all.until(() => all.isConverged());
+      expect(readAfter(stays)).not.toHaveProperty('behind');
+      expect(valueOf(readAfter(goes))).toBe('seen');
+      const [shown] = all.world('r2').replica('n1').seen().partitions;
+      for (const { origin, sequence } of positions.filter((one) => one.sequence > 0))
+        expect(shown!.positions.find((one) => one.origin === origin)!.sequence).toBeGreaterThanOrEqual(sequence);
+    },
+  );
+});

@@ -1,0 +1,82 @@
+import { randomChance, randomInt, randomPick, SeededRandom } from '@skerry/base';
+import type { Plan } from './plan.ts';
+import type { System } from './system.ts';
+import type { World } from './world.ts';
+
+const salt = 67 * 2 ** 33;
+/** Of a region in the end, or the world takes as long as a hundred others. */
+const partitionsMax = 8;
+/** Of time with faults, over all nodes and partitions: the largest worlds have less of it. */
+const groupMsMax = 100_000;
+const faultyMsMin = 3_000;
+
+/** The same world with an operator who has the partitions split, at any time. They begin as few, and have more keys. */
+export function withSplits(plan: Plan): Plan {
+  const random = new SeededRandom(plan.seed + salt);
+  const partitionCount = randomChance(random, 0.6) ? 1 : Math.min(plan.partitionCount, 3);
+  const factors = [2, 2, 4, 8].filter(
+    (factor) => factor * partitionCount <= (plan.others.length > 0 ? 6 : partitionsMax),
+  );
+  const count = partitionCount * randomPick(random, factors);
+  const nodes = [plan, ...plan.others].reduce((sum, { nodeCount, spareCount }) => sum + nodeCount + spareCount, 0);
+  const calmMs = plan.calmMs ?? 0;
+  const faultyMs = Math.min(plan.safetyMs - calmMs, Math.max(faultyMsMin, Math.floor(groupMsMax / (count * nodes))));
+  const safetyMs = plan.users === null ? calmMs + faultyMs : plan.safetyMs;
+  const splits = { count, atMs: randomInt(random, 0, Math.floor(safetyMs * 0.7)) };
+  const faults = new Set(plan.faults);
+  // A node that goes on alone cannot tell which partitions the others had made.
+  faults.delete('disksLost');
+  return {
+    ...plan,
+    partitionCount,
+    safetyMs,
+    splits,
+    faults,
+    keyCount: Math.max(plan.keyCount, randomInt(random, 2, 6)),
+  };
+}
+
+/** Asks some node of some region, again and again until one says that it is done. */
+export function askForSplits({ plan, worlds, queue, sometimes }: System): void {
+  if (plan.splits === undefined) return;
+  const random = new SeededRandom(plan.seed + salt + 1);
+  const operation = { kind: 'splitPartitions', count: plan.splits.count } as const;
+  let isDone = false;
+  const ask = (): void => {
+    if (isDone) return;
+    const world = randomPick(random, worlds);
+    world.request(
+      randomPick(random, [...world.members]),
+      { operation, timeoutMs: 500 },
+      {
+        onAnswer: ({ kind }) => {
+          if (kind === 'done' && !isDone) sometimes.saw('partitions split');
+          isDone ||= kind === 'done';
+        },
+        onLost: () => {},
+      },
+    );
+    queue.after(randomInt(random, 100, 600), ask);
+  };
+  queue.after(plan.splits.atMs, ask);
+}
+
+/** Numbers of partitions lie below it, at the node that knows of most. */
+export function partitionCountIn({ machines, members, plan }: World): number {
+  const known = [...members].map((name) => machines.get(name)?.replica?.partitionsForTests.length ?? 0);
+  return Math.max(plan.partitionCount, ...known);
+}
+
+/** Some member has not come to the end of the splits that it knows of, or of those to `count` partitions; null: none. */
+export function stillSplitting(world: World, count: number): string | null {
+  for (const name of world.members) {
+    const partitions = world.machines.get(name)?.replica?.partitionsForTests ?? [];
+    const [first] = partitions;
+    if (first === undefined) continue;
+    const known = first.turn.slices.all().length;
+    if (known < Math.max(count, first.state.header.split.wanted, partitionCountIn(world)))
+      return `${name} knows of ${known} partitions`;
+    if (partitions.some(({ division }) => division.isAtWork)) return `${name} is not done with a split`;
+  }
+  return null;
+}
