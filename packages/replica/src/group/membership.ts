@@ -183,6 +183,11 @@ export class Membership {
       voters.includes(id) || change.some((one) => one.kind === 'addVoter' && one.id === id);
     const holders = this.#wanted.filter((member) => this.#roleOf(member) === 'voter');
     if (holders.length === 0 || !holders.every(({ node }) => votes(node))) return [];
+    // The change needs a majority of them from the moment it is in the log: with those that go, the group still has one.
+    const { raft, turn } = this.#partition;
+    const heard = raft.status().peers.flatMap((one) => (one.recentActive && one.state === 'replicate' ? [one.id] : []));
+    const there = holders.filter(({ node }) => node === turn.options.node || heard.includes(node));
+    if (2 * there.length <= holders.length) return [];
     return voters.filter((id) => this.wantedAs(id) === null).map((id) => ({ kind: 'addLearner', id }));
   }
 

@@ -67,6 +67,20 @@ function entriesOf(answer: Answer): readonly string[] {
   return answer.entries.map(({ key }) => key);
 }
 
+it('a partition stays with those who have it while no majority of its next holders is there', () => {
+  const world = new World({ partitionCount, replication: 2, featuresOf: () => features });
+  world.until(
+    () => world.leader() !== null && world.replica('n1').partitionsForTests[0]?.state.placement.table() != null,
+  );
+  world.crash('n3');
+  world.run(5_000);
+  const served = keys.filter((key) => {
+    const answer = world.settle(world.call('n1', set(key, 'v'), { timeoutMs: 1_000 }));
+    return answer.kind === 'key' && answer.outcome === 'applied';
+  });
+  expect(served).toEqual(keys);
+});
+
 describe('a region that grows', () => {
   it('has each partition on three nodes in the end, and every node serves every key', () => {
     const world = grown();
