@@ -213,7 +213,9 @@ export class Places {
     // A node that the region lets go of altogether stays as it is: it will be switched off.
     const isMember = this.#partitions[0]?.membership.wantedAs(node) !== null;
     const isLeaving = isMember && isHere && membership.wantedAs(node) === null && !isVoter(config, node);
-    if (!isLeaving) departure.stay();
+    // It was made a voter before it was to go, and its log has yet to say so: the others need it, and a snapshot may take long.
+    const isNeeded = this.#told.get(id)?.voters.includes(node) === true;
+    if (!isLeaving || isNeeded) departure.stay();
     // A copy that others wrote for has to be brought up to date first: whoever is to vote does so then.
     const isOld = this.#away.has(id) && membership.wantedAs(node) === 'voter' && !isVoter(config, node);
     // Its state has keys that requests go elsewhere for.
@@ -229,7 +231,7 @@ export class Places {
       this.#events.onAway(id);
     }
     this.#askSettled(partition);
-    if (isLeaving) partition.leave(this.leaderOf(id));
+    if (isLeaving && !isNeeded) partition.leave(this.leaderOf(id));
   }
 
   /** What was taken here without a quorum, or is kept for others, goes once it is promoted. The holders know: this node has no log. */
