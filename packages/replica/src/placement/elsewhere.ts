@@ -69,7 +69,7 @@ export class Elsewhere {
     }: { readonly whenReady?: (run: () => void) => void; readonly mayBeDone?: boolean } = {},
   ): void {
     const { timeoutMs } = request;
-    const progress = { isSent: request.id?.retry === true };
+    const progress = { isSent: request.id?.retry === true, isTakenHere: false };
     const startMs = this.#turn.now.monoMs;
     const call = { request, partitions, asking, startMs, progress };
     whenReady(() => this.#begin(call, mayBeDone));
@@ -89,16 +89,17 @@ export class Elsewhere {
   }
 
   /** A write that needs no quorum does not wait for a holder that stands still. It may have it all the same, and counts once. */
-  #takeHere({ request, partitions, asking, startMs }: Call): void {
+  #takeHere({ request, partitions, asking, startMs, progress }: Call): void {
     if (!asking.isOpen()) return;
     const left = { ...retried(request, true), timeoutMs: this.#leftMs(request, startMs) };
-    this.#parts.withoutHolders.serve(left, partitions, {
+    progress.isTakenHere = this.#parts.withoutHolders.serve(left, partitions, {
       onAnswer: (answer) => {
         // Of a write that somebody else may have taken, this node's refusal says nothing.
         if (answer.kind === 'key') this.#answer(answer, { partitions, asking, isWithoutHolders: true });
       },
       onNothing: () => {},
     });
+    progress.isSent ||= progress.isTakenHere;
   }
 
   #leftMs({ timeoutMs }: ClientRequest, startMs: number): number | null {
@@ -168,8 +169,9 @@ export class Elsewhere {
       });
     const left = { ...retried(request, mayBeDone), timeoutMs: leftMs };
     const onAnswer = (answer: NodeAnswer): void => {
-      // It says nothing of those that were asked before.
-      if (mayBeDone && answer.kind === 'error' && refusals.has(answer.code)) return again(true);
+      // It says nothing of those that were asked before, nor of this node.
+      const isElsewhereToo = mayBeDone || one.progress.isTakenHere;
+      if (isElsewhereToo && answer.kind === 'error' && refusals.has(answer.code)) return again(true);
       this.#answer(answer as Answer, { partitions, asking, isWithoutHolders: to === null });
     };
     if (to === null) {
@@ -242,8 +244,12 @@ interface Call {
   readonly partitions: readonly PartitionId[];
   readonly asking: Asking;
   readonly startMs: number;
-  /** Some node was asked: at the deadline nobody knows what it did. */
-  readonly progress: { isSent: boolean };
+  readonly progress: {
+    /** Some node was asked: at the deadline nobody knows what it did. */
+    isSent: boolean;
+    /** This node has stopped waiting for a holder, and may have taken the write itself. */
+    isTakenHere: boolean;
+  };
 }
 
 interface Attempt extends Call {
