@@ -30,10 +30,8 @@ import { Transactions } from './transactions/transactions.ts';
 import { Turn } from './turn/turn.ts';
 import { partitionMetrics } from './admin/metrics.ts';
 import { Watches } from './reads/watches.ts';
+import { Batcher, batchings } from './turn/batcher.ts';
 
-/** Applied state is written at least this often while there is any, so that a restart replays little of the log. */
-const saveEveryMs = 50;
-const saveBytes = 2 * 1_024 * 1_024;
 /** Longer than it takes a node to notice that its disk is full, which it looks at once a second. */
 const fullHandOverMs = 3_000;
 
@@ -64,7 +62,7 @@ export class Replica {
   #stampsAhead = 0;
   readonly #underWay: { readonly id: number; readonly sinceMs: number }[] = [];
   #flushes = 0;
-  #lastSaveMs: number;
+  readonly #saves: Batcher = new Batcher(batchings.save);
   #lastDurableMs = 0;
 
   constructor(options: ReplicaOptions, storage: StorageSource, now: Now) {
@@ -74,7 +72,7 @@ export class Replica {
       Math.max(0, ...this.#partitions.map(({ clusterTime }) => clusterTime.at(this.#turn.now.monoMs)));
     this.#clock = new HybridClock(options.replica);
     this.#quorumless = new Quorumless(this.#turn, this.#clock);
-    this.#lastSaveMs = now.monoMs;
+    this.#saves.sent(now.monoMs);
     const events = {
       onApplied: (partition: Partition, batch: Parameters<Watches['applied']>[1]) => {
         this.#watches.applied(partition, batch);
@@ -377,7 +375,7 @@ export class Replica {
     this.#splits.flush();
     this.#lists.flush();
     this.#watches.flush();
-    if (store.deferredCount > 0 && (store.deferredBytes > saveBytes || now.monoMs - this.#lastSaveMs >= saveEveryMs))
+    if (store.deferredCount > 0 && !this.#saves.waits(now.monoMs, { bytes: store.deferredBytes }))
       this.#saveState();
     const batch = store.takeBatch();
     if (batch !== null) this.#underWay.push({ id: batch.id, sinceMs: now.monoMs });
@@ -453,7 +451,7 @@ export class Replica {
   }
 
   #saveState(): void {
-    this.#lastSaveMs = this.#turn.now.monoMs;
+    this.#saves.sent(this.#turn.now.monoMs);
     const saved = this.#partitions.map((partition) => {
       partition.state.save();
       return { partition, applied: partition.state.applied };

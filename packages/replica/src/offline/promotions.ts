@@ -7,17 +7,11 @@ import type { Held } from './pending.ts';
 import type { PendingWrite } from '../state/pending-write.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
 import { RefusedPushes } from './refused-pushes.ts';
+import { Batcher, batchings } from '../turn/batcher.ts';
 
 /** Pending writes handed to the leader and not seen to commit: their number and bytes. */
 const inFlightMax = 4_096;
 const inFlightBytesMax = 4 * 1_024 * 1_024;
-/**
- * While some are under way, others wait until they are this many, or this long, so that they go in large batches; after Nagle
- * (RFC 896).
- */
-const gatherCountMax = 1_024;
-const gatherBytesMax = 512 * 1_024;
-const gatherMs = 25;
 /** Pending writes pushed to a peer without an answer: their number and bytes. */
 const pushCountMax = 512;
 const pushBytesMax = 2 * 1_024 * 1_024;
@@ -62,8 +56,7 @@ export class Promotions {
   /** Accepted by this node and not handed over, in the order of their dots. */
   readonly #own: Fifo<Held> = new Fifo();
   #ownBytes = 0;
-  /** When some of them were last handed over. */
-  #ownSentMs = Number.NEGATIVE_INFINITY;
+  readonly #batcher: Batcher = new Batcher(batchings.promotions);
   /** Handed over, the oldest first. */
   readonly #sent: Fifo<Held> = new Fifo();
   /** Those of other nodes are to be looked at. */
@@ -229,9 +222,9 @@ export class Promotions {
   #handOverOwn(commands: Uint8Array[]): boolean {
     const { pending, turn } = this.#partition;
     if (this.#own.size === 0) return true;
-    const isGathering = this.#own.size < gatherCountMax && this.#ownBytes < gatherBytesMax;
-    if (isGathering && this.#inFlight > 0 && turn.now.monoMs - this.#ownSentMs < gatherMs) return true;
-    this.#ownSentMs = turn.now.monoMs;
+    const { monoMs } = turn.now;
+    if (this.#inFlight > 0 && this.#batcher.waits(monoMs, { count: this.#own.size, bytes: this.#ownBytes })) return true;
+    this.#batcher.sent(monoMs);
     for (let held = this.#own.peek(); held !== undefined; held = this.#own.peek()) {
       if (!held.released && held.promotionSentMs === null) {
         const hasRoom = pending.isForeign(held.write.key)

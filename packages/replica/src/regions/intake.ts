@@ -7,7 +7,7 @@ import { decodeEntryList } from '../state/region-entry.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { Heard } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
-import { gatherCount, gatherMs } from './outlets.ts';
+import { Batcher, batchings } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 
 /**
@@ -68,7 +68,7 @@ export class Intake {
   readonly #sources: Map<ReplicaId, Source> = new Map();
   #gaps = 0;
   #malformed = 0;
-  #flushedMs = Number.NEGATIVE_INFINITY;
+  readonly #batcher: Batcher = new Batcher(batchings.fromRegion);
 
   constructor(partition: PartitionCore, heard: Heard, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
@@ -232,10 +232,10 @@ export class Intake {
   flush(): void {
     const { monoMs } = this.#partition.turn.now;
     const sources = [...this.#sources.values()];
-    const gathers = monoMs - this.#flushedMs < gatherMs && sources.every(({ waiting }) => waiting.length < gatherCount);
-    if (gathers) return;
+    const count = sources.reduce((most, { waiting }) => Math.max(most, waiting.length), 0);
+    if (this.#batcher.waits(monoMs, { count })) return;
     for (const source of sources) {
-      if (source.waiting.length > 0) this.#flushedMs = monoMs;
+      if (source.waiting.length > 0) this.#batcher.sent(monoMs);
       this.#propose(source);
       if (source.pullDue && (monoMs - source.pulledMs < acknowledgeEveryMs || isFull(source))) continue;
       if (source.pullDue && source.from !== null) this.#pull(source, false);

@@ -2,19 +2,14 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/pace.ts';
+import { Batcher, batchings } from '../turn/batcher.ts';
 
 /** A region that has not pulled for this long gets nothing more until it does. */
 const lapseMs = 5_000;
-/**
- * A frame costs the same whether it holds one entry or a hundred, at both ends, and so does what is made of it there: after
- * one, so long goes by before the next with fewer than this.
- */
-export const gatherMs = 5;
-export const gatherCount = 64;
 
 interface Outlet {
   next: number;
-  sentMs: number;
+  readonly batcher: Batcher;
   pulledMs: number;
   /** What is on its way. */
   readonly flow: Flow;
@@ -43,7 +38,7 @@ export class Outlets {
     if (outlet === undefined || again || next > outlet.next || outlet.flow.isLost(monoMs)) {
       outlet?.flow.end();
       const flow = this.#partition.turn.link.pace(from).flow();
-      outlet = { next, sentMs: Number.NEGATIVE_INFINITY, pulledMs: monoMs, flow };
+      outlet = { next, batcher: new Batcher(batchings.toRegion), pulledMs: monoMs, flow };
       outlets.set(origin, outlet);
     }
     outlet.pulledMs = monoMs;
@@ -61,7 +56,7 @@ export class Outlets {
           outlets.delete(origin);
           continue;
         }
-        if (log.applied - outlet.next + 1 < gatherCount && turn.now.monoMs - outlet.sentMs < gatherMs) continue;
+        if (outlet.batcher.waits(turn.now.monoMs, { count: log.applied - outlet.next + 1 })) continue;
         while (outlet.next <= log.applied && outlet.flow.hasRoom) {
           if (outlet.next < log.first) {
             this.#send(region, { kind: 'trimmed', origin, first: log.first });
@@ -74,7 +69,7 @@ export class Outlets {
           this.#send(region, { kind: 'entries', origin, region: log.region, first: outlet.next, entries });
           const bytes = entries.reduce((sum, entry) => sum + entry.length, 0);
           outlet.next += entries.length;
-          outlet.sentMs = turn.now.monoMs;
+          outlet.batcher.sent(turn.now.monoMs);
           outlet.flow.sent(outlet.next - 1, bytes, turn.now.monoMs);
         }
       }

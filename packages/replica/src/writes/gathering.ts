@@ -1,11 +1,7 @@
 import { Fifo } from '@skerry/base';
+import { Batcher, batchings } from '../turn/batcher.ts';
 
-/** While fewer operations than this are open at once, none waits for others. */
-const gatherFromOperations = 16;
-/** As many as this do not wait for more. */
-const gatherOperationsMax = 256;
 const gatherCommits = 3;
-const gatherMsMax = 10;
 /** Of the time that entries take, each new one counts for so much. */
 const commitMsWeight = 1 / 8;
 /** So much of the most that was open at once is forgotten with each entry. */
@@ -22,9 +18,7 @@ interface Proposed {
  * syncs on all nodes, whatever is in it; so where several operations are open at once, the next entry waits for more to join
  * it, for three times as long as entries take to be applied, which is little on machines that have time.
  *
- * Callers that wait for their answers before they ask again send no more than they did before: once three quarters of all
- * that was lately open at once are there, waiting would only cost time. (Where calls come at a rate instead, that much is
- * there when three times the way of an entry has passed: with rate r and way w, 3/4 of r (3 w + w) is r times 3 w.)
+ * Where calls come at a rate, three quarters of what is open are there by then, too: with rate r and way w, 3/4 of r (3 w + w) is r times 3 w.
  */
 export class Gathering {
   readonly #proposed: Fifo<Proposed> = new Fifo();
@@ -33,13 +27,13 @@ export class Gathering {
   /** The most operations that were open at once: waiting to be proposed, or under way. Sinks slowly. */
   #openMost = 0;
   #commitMs = 0;
-  #lastProposedMs = Number.NEGATIVE_INFINITY;
+  readonly #batcher: Batcher = new Batcher(batchings.entry);
 
   proposed(index: number, operations: number, nowMs: number): void {
     this.#proposed.push({ index, operations, sinceMs: nowMs });
     this.#underWay += operations;
     this.#openMost -= this.#openMost * forgetWeight;
-    this.#lastProposedMs = nowMs;
+    this.#batcher.sent(nowMs);
   }
 
   /** This node applied the entry at `index`. Returns how long after it was proposed here; null: it was not. */
@@ -70,8 +64,7 @@ export class Gathering {
   /** Whether the operations that wait, so many, should wait for more. */
   isWorthWaiting(operations: number, nowMs: number): boolean {
     this.#openMost = Math.max(this.#openMost, operations + this.#underWay);
-    if (this.#openMost < gatherFromOperations || operations >= gatherOperationsMax) return false;
-    if (operations >= this.#openMost * 0.75) return false;
-    return nowMs - this.#lastProposedMs < Math.min(gatherCommits * this.#commitMs, gatherMsMax);
+    const waitMs = gatherCommits * this.#commitMs;
+    return this.#batcher.waits(nowMs, { count: operations, open: this.#openMost, waitMs });
   }
 }

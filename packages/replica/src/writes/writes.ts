@@ -3,6 +3,7 @@ import { commandBytes, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 import { Renewals } from './renewals.ts';
 import { WaitingWrites, type Asker, type WaitingWrite, type WriteEnd, type WriteRequest } from './waiting-writes.ts';
+import { Batcher, batchings } from '../turn/batcher.ts';
 
 /** Runs `run` once the writes without quorum that this node holds of `keys` are promoted; `isOpen`: somebody still wants it. */
 export type AfterHeld = (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
@@ -10,12 +11,6 @@ export type AfterHeld = (keys: readonly string[], run: () => void, isOpen: () =>
 const checkEveryMs = 100;
 /** Bytes of commands on their way to the leader; the others wait here, where waiting costs nobody anything. */
 const bytesInFlightMax = 8 * 1_024 * 1_024;
-/**
- * A forward costs a turn here and one at the leader. Where so many writes are open, the next one waits for so long while
- * another is not answered, unless three quarters of all are there (see `gathering.ts`).
- */
-const forwardGatherMs = 5;
-const gatherFromWrites = 8;
 
 /**
  * Consistent writes that clients wait for at this node. The node hands each to the leader, and again when the leader
@@ -30,7 +25,7 @@ export class Writes {
   #fences: WaitingWrite[] = [];
   #lastCheckMs = 0;
   #forwards = 0;
-  #lastForwardMs = Number.NEGATIVE_INFINITY;
+  readonly #batcher: Batcher = new Batcher(batchings.forward);
 
   constructor(partition: PartitionCore, afterHeld: AfterHeld) {
     this.#partition = partition;
@@ -195,15 +190,13 @@ export class Writes {
   #gathers(): boolean {
     const { isLeader, turn } = this.#partition;
     if (isLeader || !this.#waiting.isAnyInFlight) return false;
-    const { queuedCount, size } = this.#waiting;
-    if (size < gatherFromWrites || queuedCount >= size * 0.75) return false;
-    return turn.now.monoMs - this.#lastForwardMs < forwardGatherMs;
+    return this.#batcher.waits(turn.now.monoMs, { count: this.#waiting.queuedCount, open: this.#waiting.size });
   }
 
   #forward(number: number, commands: readonly Uint8Array[]): void {
     const { leader, turn, id } = this.#partition;
     if (commands.length === 0 || leader === null) return;
-    this.#lastForwardMs = turn.now.monoMs;
+    this.#batcher.sent(turn.now.monoMs);
     turn.send(leader, { kind: 'forward', partition: id, number, commands });
   }
 
