@@ -114,9 +114,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/offline/quorumless.ts',
-        find: '    partition.pending.whenDurable(() => {\n      const accepted = early ?? this.#accepted(partition, held);\n      if (copies <= 1) return answer(accepted);',
-        replace:
-          '    const accepted = this.#accepted(partition, held);\n    void early;\n    if (copies <= 1) answer(accepted);\n    partition.pending.whenDurable(() => {\n      if (copies <= 1) return;',
+        find: "partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, asking, early });",
+        replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, asking, early });",
       },
     ],
     bench: simulator,

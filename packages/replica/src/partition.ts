@@ -29,6 +29,7 @@ import type { Slice } from './state/slice.ts';
 import { StateMachine, type StateOptions } from './state/state-machine.ts';
 import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
+import { carryOut, type AfterDisk } from './after-disk.ts';
 
 export interface PartitionOptions {
   readonly id: PartitionId;
@@ -56,6 +57,7 @@ export class Partition implements OfflineCore {
   readonly causality: CausalityWaits;
   readonly readAhead: ReadAhead = new ReadAhead();
   readonly views: LocalViews = new LocalViews(this);
+  readonly receiver: SnapshotReceiver;
   readonly heldKeys: HeldKeys = new HeldKeys(this);
   readonly turn: Turn;
   readonly clock: HybridClock;
@@ -66,15 +68,14 @@ export class Partition implements OfflineCore {
   config: ConfigState;
   /** True if a restart would find `config`, and not the one before it. */
   isConfigDurable = true;
+  /** Applied index whose state is durable: the log before it is not needed for a restart. */
+  appliedDurable: number;
   readonly #reads: Reads;
   readonly #sender: SnapshotSender;
-  readonly #receiver: SnapshotReceiver;
   readonly #log: StoredLog;
   readonly #events: PartitionEvents<Partition>;
   readonly #committed: Committed;
   #generation: number;
-  /** Applied index whose state is durable: the log before it is not needed for a restart. */
-  #appliedDurable: number;
   #storageHealthy = true;
   #snapshotInstalled = false;
   #lastPruneMs = 0;
@@ -98,10 +99,10 @@ export class Partition implements OfflineCore {
     this.raft = raft;
     this.config = state.header.config;
     this.clusterTime = new ClusterTime(state.header.clusterMs, turn.now.monoMs);
-    this.#appliedDurable = state.applied;
+    this.appliedDurable = state.applied;
     this.division = new Division(this);
     clock.observe(this.state.header.clock);
-    this.pending = new PendingWrites(id, turn, (writes) => this.promotions.durable(writes));
+    this.pending = new PendingWrites(id, turn, (effect) => this.afterDisk(effect));
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
     this.#reads = new Reads(this.raft);
     this.proposals = new Proposals(this);
@@ -112,18 +113,19 @@ export class Partition implements OfflineCore {
         isOpen,
       ),
     );
-    this.promotions = new Promotions(this, () => this.causality.applied());
+    this.promotions = new Promotions(this);
     this.membership = new Membership(this);
     this.departure = new Departure(this);
     this.links = new RegionLinks(this);
     this.causality = new CausalityWaits(this);
-    this.#receiver = new SnapshotReceiver({
+    this.receiver = new SnapshotReceiver({
       turn,
       partition: id,
       activeGeneration: this.#generation,
+      afterDisk: (effect) => this.afterDisk(effect),
       onComplete: (message) => {
         this.#snapshotInstalled = false;
-        this.raft.step(this.division.inPlaceOf(message, { log, generation: this.#receiver.stagedGeneration }));
+        this.raft.step(this.division.inPlaceOf(message, { log, generation: this.receiver.stagedGeneration }));
         this.#drain();
         return this.#snapshotInstalled;
       },
@@ -177,7 +179,7 @@ export class Partition implements OfflineCore {
         if (this.pending.count === 0 && this.departure.isLetGo(message)) this.#events.onLetGo(this);
         return;
       case 'chunk':
-        if (!this.departure.isStill) this.#receiver.receive(from, message);
+        if (!this.departure.isStill) this.receiver.receive(from, message);
         return;
       case 'chunked':
         this.#sender.acknowledged(from, message.transfer, message.number);
@@ -213,7 +215,7 @@ export class Partition implements OfflineCore {
     this.promotions.tick();
     this.links.tick();
     this.#sender.tick();
-    this.#receiver.tick();
+    this.receiver.tick();
     this.division.step();
     if (this.isLeader) {
       this.proposals.expireIfDue();
@@ -225,7 +227,7 @@ export class Partition implements OfflineCore {
   get isAtWork(): boolean {
     const waiting = this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#sender.activeCount;
     if (waiting > 0 || this.isBehind || this.proposals.isWaiting || this.division.isAtWork) return true;
-    return this.#receiver.isClearing || this.links.exchange.isRunning || !this.state.isSettled;
+    return this.receiver.isClearing || this.links.exchange.isRunning || !this.state.isSettled;
   }
 
   /** In how many ticks this partition can have something to do if nothing happens before; 0: it is at work. */
@@ -270,9 +272,13 @@ export class Partition implements OfflineCore {
     this.#sender.flush();
   }
 
-  /** The state up to `applied` is durable. */
-  saved(applied: number): void {
-    this.#appliedDurable = Math.max(this.#appliedDurable, applied);
+  /** `effect` is carried out once the disk has all that was written until now. */
+  afterDisk(effect: AfterDisk): void {
+    this.turn.whenDurable(this, effect);
+  }
+
+  durable(effect: AfterDisk): void {
+    carryOut(this, effect);
   }
 
   /** More is to be applied, or read, than one turn has time for. */
@@ -284,28 +290,23 @@ export class Partition implements OfflineCore {
   /** What raft wants written and sent goes first: it takes little, and others wait for it. */
   #drain(): void {
     do {
-      for (let output = this.raft.takeOutput(); output !== null; output = this.raft.takeOutput())
-        this.#carryOut(output);
+      for (let output = this.raft.takeOutput(); output !== null; output = this.raft.takeOutput()) this.#handOut(output);
       // Raft hands out more once what it has handed out is applied.
     } while (this.#applyCommitted());
     // The half that goes may have been written elsewhere since.
     this.#reads.serve(this.state.applied - (this.division.isDue ? 1 : 0), this.turn.hasTime);
   }
 
-  #carryOut(output: Output): void {
+  #handOut(output: Output): void {
     if (output.persist !== null) {
       const { id, hardState, entries, snapshot } = output.persist;
       if (snapshot !== null) this.#install(snapshot);
       if (hardState !== null) this.#log.putHardState(hardState);
       this.#log.append(entries);
-      this.turn.whenDurable(() => this.raft.persisted(id));
+      this.afterDisk({ kind: 'logWritten', id });
     }
-    if (output.messagesAfterPersist.length > 0) {
-      const messages = output.messagesAfterPersist;
-      this.turn.whenDurable(() => {
-        for (const message of messages) this.turn.send(message.to, this.departure.signed(message));
-      });
-    }
+    if (output.messagesAfterPersist.length > 0)
+      this.afterDisk({ kind: 'raftMessages', messages: output.messagesAfterPersist });
     if (output.soft !== null) {
       this.currentTerm = output.soft.term;
       this.#setLeader(output.soft.leader, output.soft.role === 'leader');
@@ -381,9 +382,7 @@ export class Partition implements OfflineCore {
   #setConfig(config: ConfigState): void {
     this.config = config;
     this.isConfigDurable = false;
-    this.turn.whenDurable(() => {
-      if (this.config === config) this.isConfigDurable = true;
-    });
+    this.afterDisk({ kind: 'configWritten', config });
     this.#events.onTopology(this);
   }
 
@@ -395,14 +394,14 @@ export class Partition implements OfflineCore {
   /** Asks to leave the group, again and again until {@link PartitionEvents.onLetGo}. What clients wait for here comes first. */
   leave(leader: NodeId | null): void {
     if (this.pending.count + this.writes.waitingCount + this.#sender.activeCount > 0) return;
-    if (this.#receiver.tidy()) this.departure.ask(leader);
+    if (this.receiver.tidy()) this.departure.ask(leader);
   }
 
   /** All that is here goes, but for term and vote. This object is of no use afterwards. */
   clear(): void {
     this.division.restart();
     this.turn.saveState();
-    this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.#receiver.stagedGeneration));
+    this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.receiver.stagedGeneration));
     this.#log.forget(this.raft.status());
   }
 
@@ -412,10 +411,10 @@ export class Partition implements OfflineCore {
     this.turn.saveState();
     // All of it is in the snapshot.
     this.#committed.clear();
-    this.#generation = this.#receiver.stagedGeneration;
+    this.#generation = this.receiver.stagedGeneration;
     store.put(raftKeys(this.id).generation, Uint8Array.of(this.#generation));
     this.#log.reset({ index: logIndex(snapshot.index), term: term(snapshot.term), config: snapshot.config });
-    this.#receiver.switched();
+    this.receiver.switched();
     this.#snapshotInstalled = true;
     const wasHere = this.isHere;
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
@@ -467,7 +466,7 @@ export class Partition implements OfflineCore {
   }
 
   #compactIfDue(): void {
-    const to = Math.min(this.#appliedDurable, this.#log.surplusEnd(this.turn.options.limits));
+    const to = Math.min(this.appliedDurable, this.#log.surplusEnd(this.turn.options.limits));
     if (to < this.#log.firstIndex()) return;
     this.#log.compact(logIndex(to));
     this.raft.compacted(logIndex(to));

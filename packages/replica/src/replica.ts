@@ -375,8 +375,7 @@ export class Replica {
     this.#splits.flush();
     this.#lists.flush();
     this.#watches.flush();
-    if (store.deferredCount > 0 && !this.#saves.waits(now.monoMs, { bytes: store.deferredBytes }))
-      this.#saveState();
+    if (store.deferredCount > 0 && !this.#saves.waits(now.monoMs, { bytes: store.deferredBytes })) this.#saveState();
     const batch = store.takeBatch();
     if (batch !== null) this.#underWay.push({ id: batch.id, sinceMs: now.monoMs });
     const answers = this.#spread.shares.passOn();
@@ -452,13 +451,9 @@ export class Replica {
 
   #saveState(): void {
     this.#saves.sent(this.#turn.now.monoMs);
-    const saved = this.#partitions.map((partition) => {
-      partition.state.save();
-      return { partition, applied: partition.state.applied };
-    });
+    for (const { state } of this.#partitions) state.save();
     this.#turn.store.promoteDeferred();
-    this.#turn.whenDurable(() => {
-      for (const { partition, applied } of saved) partition.saved(applied);
-    });
+    for (const partition of this.#partitions)
+      partition.afterDisk({ kind: 'stateSaved', applied: partition.state.applied });
   }
 }

@@ -10,6 +10,13 @@ import type { Turn } from '../turn/turn.ts';
 type Leave = Extract<PeerMessage, { kind: 'leave' }>;
 type Left = Extract<PeerMessage, { kind: 'left' }>;
 
+/** The node has written that it begins this life, in which it asks `leader` to let it go. */
+export interface LifeBegun {
+  readonly kind: 'lifeBegun';
+  readonly leader: NodeId;
+  readonly life: number;
+}
+
 /** What a node's part in the group is at the moment. */
 interface Part {
   readonly id: PartitionId;
@@ -18,6 +25,7 @@ interface Part {
   readonly config: ConfigState;
   readonly isLeader: boolean;
   readonly state: StateMachine;
+  afterDisk(effect: LifeBegun): void;
 }
 
 const askAgainMs = 100;
@@ -97,10 +105,12 @@ export class Departure {
       this.#life++;
       turn.store.put(raftKeys(id).life, new ByteWriter(8).varint(this.#life).finish());
     }
-    const life = this.#life;
-    turn.whenDurable(() => {
-      if (this.isStill && life === this.#life) turn.send(leader, { kind: 'leave', partition: id, life });
-    });
+    this.#part.afterDisk({ kind: 'lifeBegun', leader, life: this.#life });
+  }
+
+  begun({ leader, life }: LifeBegun): void {
+    const { id, turn } = this.#part;
+    if (this.isStill && life === this.#life) turn.send(leader, { kind: 'leave', partition: id, life });
   }
 
   /** It is wanted again. */

@@ -30,7 +30,13 @@ it('takes nothing into a snapshot from a transfer that broke off before it', () 
   const storage = new MemoryStorage();
   const store = new StagedStore(storage);
   const turn = new Turn(options, store, { wallMs: 0, monoMs: 0 });
-  const receiver = new SnapshotReceiver({ turn, partition, activeGeneration: 0, onComplete: () => true });
+  const receiver: SnapshotReceiver = new SnapshotReceiver({
+    turn,
+    partition,
+    activeGeneration: 0,
+    afterDisk: (effect) => turn.whenDurable({ durable: () => receiver.staged(effect) }, effect),
+    onComplete: () => true,
+  });
   const receive = (transfer: number, key: string, last: boolean): readonly unknown[] => {
     const meta = { index: logIndex(5), term: term(1), config: simpleConfig([sender, receiverName]) };
     receiver.receive(sender, {

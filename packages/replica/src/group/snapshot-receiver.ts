@@ -6,6 +6,19 @@ import type { Turn } from '../turn/turn.ts';
 
 type Chunk = Extract<PeerMessage, { kind: 'chunk' }>;
 
+interface Transfer {
+  readonly from: NodeId;
+  readonly transfer: number;
+  next: number;
+}
+
+/** The records of a chunk are written. */
+export interface ChunkStaged {
+  readonly kind: 'chunkStaged';
+  readonly of: Transfer;
+  readonly chunk: Chunk;
+}
+
 /** Records deleted in one turn while an old generation is cleared away. */
 const clearCountMax = 2_000;
 
@@ -17,7 +30,8 @@ export class SnapshotReceiver {
   readonly #turn: Turn;
   readonly #partition: PartitionId;
   readonly #onComplete: (message: SnapshotMessage) => boolean;
-  #current: { readonly from: NodeId; readonly transfer: number; next: number } | null = null;
+  readonly #afterDisk: (effect: ChunkStaged) => void;
+  #current: Transfer | null = null;
   /** A generation whose records are to be deleted. */
   #clearing: number | null;
   /** What comes before this key is deleted: to step over all that again each time would take longer and longer. */
@@ -30,6 +44,7 @@ export class SnapshotReceiver {
     turn: Turn;
     partition: PartitionId;
     activeGeneration: number;
+    afterDisk: (effect: ChunkStaged) => void;
     /** True if raft took the snapshot and {@link switched} was called. */
     onComplete: (message: SnapshotMessage) => boolean;
   }) {
@@ -37,6 +52,7 @@ export class SnapshotReceiver {
     this.#partition = options.partition;
     this.#activeGeneration = options.activeGeneration;
     this.#onComplete = options.onComplete;
+    this.#afterDisk = options.afterDisk;
     this.#clearing = 1 - options.activeGeneration;
   }
 
@@ -70,16 +86,19 @@ export class SnapshotReceiver {
     current.next++;
     const base = stateKeys(this.#partition, this.stagedGeneration).from;
     for (const { key, value } of chunk.records) this.#turn.store.put(base + key, value.slice());
-    this.#turn.whenDurable(() => {
-      if (this.#current !== current) return;
-      this.#answer(from, chunk.transfer, chunk.number);
-      if (!chunk.last) return;
-      this.#current = null;
-      const { node } = this.#turn.options;
-      const message: SnapshotMessage = { kind: 'snapshot', from, to: node, term: term(chunk.term), meta: chunk.meta };
-      // If raft has no use for it, the staged records must go before another snapshot can come.
-      if (!this.#onComplete(message)) this.#clearing = this.stagedGeneration;
-    });
+    this.#afterDisk({ kind: 'chunkStaged', of: current, chunk });
+  }
+
+  staged({ of, chunk }: ChunkStaged): void {
+    if (this.#current !== of) return;
+    const { from } = of;
+    this.#answer(from, chunk.transfer, chunk.number);
+    if (!chunk.last) return;
+    this.#current = null;
+    const { node } = this.#turn.options;
+    const message: SnapshotMessage = { kind: 'snapshot', from, to: node, term: term(chunk.term), meta: chunk.meta };
+    // If raft has no use for it, the staged records must go before another snapshot can come.
+    if (!this.#onComplete(message)) this.#clearing = this.stagedGeneration;
   }
 
   /** Raft took the snapshot: the staged generation is the state from now on, the old one goes. */

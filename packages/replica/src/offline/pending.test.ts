@@ -1,7 +1,7 @@
 import { clientId, nodeId, partitionId, replicaId, utf8Encode } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 import { expect, it } from 'vitest';
-import { PendingWrites, type Held } from './pending.ts';
+import { PendingWrites, type Acknowledgement, type Held, type PackWritten } from './pending.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import { defaultLimits, defaultTiming, type ReplicaOptions } from '../turn/replica-api.ts';
 import { StagedStore } from '../store/staged-store.ts';
@@ -15,7 +15,7 @@ class Node {
   readonly storage: MemoryStorage = new MemoryStorage();
   turn: Turn = this.#newTurn();
   pending: PendingWrites = this.#open();
-  durable: Held[] = [];
+  durable: (PackWritten | Acknowledgement)[] = [];
 
   restart(): void {
     this.storage.crash();
@@ -66,7 +66,8 @@ class Node {
   }
 
   #open(): PendingWrites {
-    return new PendingWrites(partitionId(0), this.turn, (writes) => this.durable.push(...writes));
+    const waiter = { durable: (effect: PackWritten | Acknowledgement) => void this.durable.push(effect) };
+    return new PendingWrites(partitionId(0), this.turn, (effect) => this.turn.whenDurable(waiter, effect));
   }
 }
 
@@ -86,16 +87,15 @@ it('I5: what one turn brought is one record, and all of it is there after a cras
 it('tells that a write is held when it is durable, and not before', () => {
   const node = new Node();
   const held = node.hold(1);
-  let told = 0;
-  node.pending.whenDurable(() => told++);
+  const push = { kind: 'pushHeld', from: options.node, dots: [node.dot(1)] } as const;
+  node.pending.acknowledge(push);
   node.pending.flush();
   const batch = node.turn.store.takeBatch();
-  expect([held.durable, told, node.durable.length]).toEqual([false, 0, 0]);
-  // A retry of it comes while the batch is on its way.
-  node.pending.whenDurable(() => told++);
-  expect(told).toBe(0);
+  // It comes once more while the batch is on its way.
+  node.pending.acknowledge(push);
+  expect(node.durable).toEqual([]);
   node.turn.durable(batch?.id ?? 0);
-  expect([held.durable, told, node.durable.length]).toEqual([true, 2, 1]);
+  expect(node.durable).toEqual([{ kind: 'packWritten', writes: [held], acknowledgements: [push] }, push]);
 });
 
 it('I5, I7: a record goes with the state that settled the last of its writes, not before', () => {

@@ -6,6 +6,8 @@ import { encodeCommand } from '../state/command.ts';
 import { decodePending, encodePending, type PendingWrite } from '../state/pending-write.ts';
 import type { Promotion } from '../state/promotion.ts';
 import type { Turn } from '../turn/turn.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Answer } from '@skerry/api';
 
 /** What one turn brought: one record, which goes with the last of its writes. */
 interface Pack {
@@ -21,8 +23,34 @@ interface OpenPack {
   readonly pack: Pack;
   readonly writer: ByteWriter;
   readonly writes: Held[];
-  readonly runs: (() => void)[];
+  readonly acknowledgements: Acknowledgement[];
 }
+
+/** A client waits for its write to be durable here, and at `copies` nodes in all. */
+export interface WriteHeld {
+  readonly kind: 'writeHeld';
+  readonly held: Held;
+  readonly copies: number;
+  readonly timeoutMs: number | null;
+  readonly asking: Asking;
+  /** The answer, if it had to be made when the write was accepted. */
+  readonly early: Extract<Answer, { kind: 'key' }> | null;
+}
+
+/** What tells somebody that a write without a quorum is safe here. */
+export type Acknowledgement =
+  | WriteHeld
+  | { readonly kind: 'pushHeld'; readonly from: NodeId; readonly dots: readonly Dot[] }
+  | { readonly kind: 'writeSettled'; readonly asking: Asking; readonly answer: Answer };
+
+/** A pack is in the batch, with who waits for it. */
+export interface PackWritten {
+  readonly kind: 'packWritten';
+  readonly writes: readonly Held[];
+  readonly acknowledgements: readonly Acknowledgement[];
+}
+
+type AfterDisk = (effect: PackWritten | Acknowledgement) => void;
 
 export class Held implements PendingWrite {
   readonly write: Promotion;
@@ -104,8 +132,7 @@ const noneHeld: readonly Held[] = [];
 export class PendingWrites {
   readonly #keys: PendingKeys;
   readonly #turn: Turn;
-  /** Called with what has become durable, before anybody is told. */
-  readonly #onDurable: (writes: readonly Held[]) => void;
+  readonly #afterDisk: AfterDisk;
   /** By replica and sequence; of each replica in the order in which they came. */
   readonly #byDot: Map<ReplicaId, Map<number, Held>> = new Map();
   readonly #byKey: Map<string, OfKey> = new Map();
@@ -120,10 +147,10 @@ export class PendingWrites {
   #nextPack = 1;
   #packBytes = 0;
 
-  constructor(partition: PartitionId, turn: Turn, onDurable: (writes: readonly Held[]) => void) {
+  constructor(partition: PartitionId, turn: Turn, afterDisk: AfterDisk) {
     this.#keys = pendingKeys(partition);
     this.#turn = turn;
-    this.#onDurable = onDurable;
+    this.#afterDisk = afterDisk;
     const found: Held[] = [];
     for (const { key, value } of turn.store.scan({ from: this.#keys.from, to: this.#keys.to })) {
       this.#nextPack = this.#keys.numberOf(key) + 1;
@@ -211,10 +238,10 @@ export class PendingWrites {
     this.flush();
   }
 
-  /** Runs `run` once all that is held is durable. */
-  whenDurable(run: () => void): void {
-    if (this.#open === null) this.#turn.whenDurable(run);
-    else this.#open.runs.push(run);
+  /** It is given once all that is held is durable. */
+  acknowledge(acknowledgement: Acknowledgement): void {
+    if (this.#open === null) this.#afterDisk(acknowledgement);
+    else this.#open.acknowledgements.push(acknowledgement);
   }
 
   /** Puts what the turn brought into its batch. */
@@ -222,16 +249,12 @@ export class PendingWrites {
     const open = this.#open;
     if (open === null) return;
     this.#open = null;
-    const { pack, writes, runs } = open;
+    const { pack, writes, acknowledgements } = open;
     pack.bytes = open.writer.finish();
     this.#packBytes = pack.bytes.length;
     // What is settled by now need not be kept; those who wait for it wait for the rest of the batch.
     if (pack.left > 0) this.#turn.store.put(pack.key, pack.bytes);
-    this.#turn.whenDurable(() => {
-      for (const held of writes) held.durable = true;
-      this.#onDurable(writes);
-      for (const run of runs) run();
-    });
+    this.#afterDisk({ kind: 'packWritten', writes, acknowledgements });
   }
 
   /** Lets go of a settled write. The record goes with the applied state that settled the last of its pack, not before. */
@@ -259,7 +282,7 @@ export class PendingWrites {
       pack: { key: this.#keys.pack(this.#nextPack++), bytes: new Uint8Array(0), left: 0 },
       writer: new ByteWriter(this.#packBytes),
       writes: [],
-      runs: [],
+      acknowledgements: [],
     });
     writer.text(pending.origin);
     const start = writer.length;

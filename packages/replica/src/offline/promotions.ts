@@ -52,7 +52,6 @@ function confirm(window: PushWindow, held: Held): void {
 /** What happens to pending writes: pushed to the peers that can be reached, promoted when a leader can be. */
 export class Promotions {
   readonly #partition: OfflineCore;
-  readonly #onHeld: () => void;
   /** Accepted by this node and not handed over, in the order of their dots. */
   readonly #own: Fifo<Held> = new Fifo();
   #ownBytes = 0;
@@ -74,10 +73,8 @@ export class Promotions {
   #copiesMax = 0;
   readonly #settleWaits: Map<string, SettleWait[]> = new Map();
 
-  /** `onHeld`: writes of other nodes are durable here. */
-  constructor(partition: OfflineCore, onHeld: () => void) {
+  constructor(partition: OfflineCore) {
     this.#partition = partition;
-    this.#onHeld = onHeld;
   }
 
   /** This node has these on its disk now. */
@@ -223,7 +220,8 @@ export class Promotions {
     const { pending, turn } = this.#partition;
     if (this.#own.size === 0) return true;
     const { monoMs } = turn.now;
-    if (this.#inFlight > 0 && this.#batcher.waits(monoMs, { count: this.#own.size, bytes: this.#ownBytes })) return true;
+    if (this.#inFlight > 0 && this.#batcher.waits(monoMs, { count: this.#own.size, bytes: this.#ownBytes }))
+      return true;
     this.#batcher.sent(monoMs);
     for (let held = this.#own.peek(); held !== undefined; held = this.#own.peek()) {
       if (!held.released && held.promotionSentMs === null) {
@@ -286,7 +284,7 @@ export class Promotions {
   }
 
   receivePush(from: NodeId, writes: readonly PendingWrite[]): void {
-    const { pending, turn, clock, id, state } = this.#partition;
+    const { pending, turn, clock, state } = this.#partition;
     const dots: Dot[] = [];
     const { monoMs } = turn.now;
     const isHere = (dot: Dot): boolean => state.header.context.has(dot) || pending.find(dot) !== null;
@@ -303,10 +301,7 @@ export class Promotions {
       }
       dots.push(dot);
     }
-    pending.whenDurable(() => {
-      this.#onHeld();
-      turn.send(from, { kind: 'pushed', partition: id, dots });
-    });
+    pending.acknowledge({ kind: 'pushHeld', from, dots });
   }
 
   #receivePushed(from: NodeId, dots: readonly Dot[]): void {

@@ -23,7 +23,7 @@ import { formatReceipt, versionOf } from '../state/names.ts';
 import type { OfflineCore } from './core.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';
-import type { Held } from './pending.ts';
+import type { Acknowledgement, Held, WriteHeld } from './pending.ts';
 import type { Answer, WriteId, WriteOperation } from '@skerry/api';
 import { readList } from '../state/fields.ts';
 import { updateRequestOf } from '../state/write-request.ts';
@@ -32,9 +32,10 @@ import { viewOf } from '../state/view.ts';
 import { numberOf, rankOf, writerIn, type Slice } from '../state/slice.ts';
 
 /** The parts of a partition that a write without quorum goes through. */
-interface Holder extends OfflineCore {
+export interface Holder extends OfflineCore {
   readonly views: LocalViews;
   readonly promotions: Promotions;
+  afterDisk(effect: Acknowledgement): void;
 }
 
 type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
@@ -78,10 +79,7 @@ export class Quorumless {
     const { answer } = asking;
     const again = partition.pending.findWrite(id.client, id.sequence);
     const before = again === null ? this.#settledBefore(partition, id) : null;
-    if (before !== null) {
-      this.#turn.whenDurable(() => answer(before));
-      return;
-    }
+    if (before !== null) return partition.afterDisk({ kind: 'writeSettled', asking, answer: before });
     const copies = operation.w ?? 1;
     if (again !== null) return this.#whenHeld(partition, again, { copies, timeoutMs, asking });
     const { limits } = this.#turn.options;
@@ -103,20 +101,9 @@ export class Quorumless {
     held: Held,
     { copies, timeoutMs, asking }: { copies: number; timeoutMs: number | null; asking: Asking },
   ): void {
-    const { answer, isOpen } = asking;
-    const { type } = held.write.op.body;
     // What it led to here is as of now; the rest is the same later, and short-lived then.
-    const early = type === 'register' ? null : this.#accepted(partition, held);
-    partition.pending.whenDurable(() => {
-      const accepted = early ?? this.#accepted(partition, held);
-      if (copies <= 1) return answer(accepted);
-      partition.promotions.whenCopies(held, { copies, run: () => answer(accepted), isOpen });
-      if (timeoutMs === null) return;
-      this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => {
-        // It is held here and will be promoted, but fewer copies than wanted are known of.
-        answer({ ...accepted, valid: false, timeout: true, outcome: 'undecided' });
-      });
-    });
+    const early = held.write.op.body.type === 'register' ? null : accepted(partition, held);
+    partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, asking, early });
   }
 
   /** null: there is nothing to do. */
@@ -192,24 +179,36 @@ export class Quorumless {
     const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(partition.id), result.dot);
     return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(result.stamp), receipt };
   }
+}
 
-  #accepted(partition: Holder, { write }: Held): Extract<Answer, { kind: 'key' }> {
-    const { body, dot, stamp } = write.op;
-    const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(partition.id), dot);
-    const answer = {
-      kind: 'key',
-      valid: true,
-      timeout: false,
-      value: null,
-      version: body.type === 'delete' ? null : versionOf(stamp),
-      receipt,
-    } as const;
-    // What it led to here, where that is small.
-    if (body.type === 'register' || body.type === 'delete' || body.type === 'set' || body.type === 'document')
-      return answer;
-    const view = viewOf(partition.views.local(write.key));
-    return view === null || view.type !== body.type ? answer : { ...answer, view };
-  }
+/** The write is durable here. Its client hears so once as many nodes have it as were asked for. */
+export function acknowledge(partition: Holder, { held, copies, timeoutMs, asking, early }: WriteHeld): void {
+  const { answer, isOpen } = asking;
+  const given = early ?? accepted(partition, held);
+  if (copies <= 1) return answer(given);
+  partition.promotions.whenCopies(held, { copies, run: () => answer(given), isOpen });
+  if (timeoutMs === null) return;
+  const { turn } = partition;
+  // It is held here and will be promoted, but fewer copies than wanted are known of.
+  turn.at(turn.now.monoMs + timeoutMs, () => answer({ ...given, valid: false, timeout: true, outcome: 'undecided' }));
+}
+
+function accepted(partition: Holder, { write }: Held): Extract<Answer, { kind: 'key' }> {
+  const { body, dot, stamp } = write.op;
+  const receipt = formatReceipt(partition.turn.options, partition.turn.slices.of(partition.id), dot);
+  const answer = {
+    kind: 'key',
+    valid: true,
+    timeout: false,
+    value: null,
+    version: body.type === 'delete' ? null : versionOf(stamp),
+    receipt,
+  } as const;
+  // What it led to here, where that is small.
+  if (body.type === 'register' || body.type === 'delete' || body.type === 'set' || body.type === 'document')
+    return answer;
+  const view = viewOf(partition.views.local(write.key));
+  return view === null || view.type !== body.type ? answer : { ...answer, view };
 }
 
 /** null: it names a context that is none. */

@@ -7,6 +7,17 @@ import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { Slices } from './slices.ts';
 
+/** Who carries out effects that had to wait for the disk; `after-disk.ts` lists them. */
+export interface DiskWaiter<Effect> {
+  durable(effect: Effect): void;
+}
+
+interface Waiting {
+  readonly batch: number;
+  readonly waiter: DiskWaiter<unknown>;
+  readonly effect: unknown;
+}
+
 /**
  * What the parts of a replica share during a turn: the clock reading, the store, and the effects that pile up. What must
  * wait for durability is registered with {@link whenDurable}.
@@ -55,7 +66,7 @@ export class Turn {
   #messages: Map<NodeId, PeerMessage[]> = new Map();
   #answers: { handle: RequestHandle; answer: Answer }[] = [];
   /** In order of batch. */
-  #waiting: { readonly batch: number; readonly run: () => void }[] = [];
+  #waiting: Waiting[] = [];
   #durable = 0;
   readonly #deadlines: Map<number, (() => void)[]> = new Map();
   #deadlineSlot: number;
@@ -85,11 +96,11 @@ export class Turn {
     this.#answers.push({ handle, answer });
   }
 
-  /** Runs `run` once all that was put into the store until now is durable; at once if it is. */
-  whenDurable(run: () => void): void {
+  /** Hands `effect` back once all that was put into the store until now is durable; at once if it is. */
+  whenDurable<Effect>(waiter: DiskWaiter<Effect>, effect: Effect): void {
     const batch = this.store.hasBatch ? this.store.nextBatchId : this.store.nextBatchId - 1;
-    if (batch <= this.#durable) run();
-    else this.#waiting.push({ batch, run });
+    if (batch <= this.#durable) waiter.durable(effect);
+    else this.#waiting.push({ batch, waiter, effect });
   }
 
   durable(batch: number): void {
@@ -97,8 +108,8 @@ export class Turn {
     this.#durable = batch;
     this.store.durable(batch);
     let done = 0;
-    while (done < this.#waiting.length && (this.#waiting[done] as { batch: number }).batch <= batch) done++;
-    for (const { run } of this.#waiting.splice(0, done)) run();
+    while (done < this.#waiting.length && (this.#waiting[done] as Waiting).batch <= batch) done++;
+    for (const { waiter, effect } of this.#waiting.splice(0, done)) waiter.durable(effect);
   }
 
   /** Runs `run` in the first tick at or after `atMs` on the monotonic clock. Cannot be taken back; `run` looks itself. */
