@@ -11,7 +11,7 @@ import {
 } from '../../packages/crdt/src/index.ts';
 import { decodeConfigState, decodeEntry, decodeHardState, encodeConfigState } from '../../packages/raft/src/index.ts';
 import { stateKeys } from '../../packages/replica/src/store/keys.ts';
-import { decodePeerFrame } from '../../packages/replica/src/turn/peer-message.ts';
+import { decodePeerFrame } from '../../packages/replica/src/turn/peer-frame.ts';
 import { decodePending, encodePending } from '../../packages/replica/src/state/pending-write.ts';
 import { MemoryStorage } from '../../packages/replica/src/store/memory-storage.ts';
 import { decodeLinkFrame, partitionOfFrame } from '../../packages/replica/src/regions/link-message.ts';

@@ -44,6 +44,7 @@ export {
   type StoredEntry,
   type StoredPartition,
 } from './stored-values.ts';
-export { decodePeerFrame, encodePeerFrame, type PeerMessage } from './turn/peer-message.ts';
+export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
+export type { PeerMessage } from './turn/peer-message.ts';
 export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
 export { Pace, type Flow } from './turn/pace.ts';

@@ -1,6 +1,6 @@
 import { fromHex, utf8Encode } from '../../../packages/base/src/index.ts';
 import { Replica } from '../../../packages/replica/src/replica.ts';
-import { encodePeerFrame } from '../../../packages/replica/src/turn/peer-message.ts';
+import { encodePeerFrame } from '../../../packages/replica/src/turn/peer-frame.ts';
 import type { Operation, ValueChange } from '../../../packages/api/src/index.ts';
 import { get, set } from '../../../packages/replica/src/testing/world.ts';
 import { RegionsWorld } from '../../../packages/replica/src/testing/regions-world.ts';

@@ -4,7 +4,7 @@ import { Swim } from '../gossip/swim.ts';
 import { gossipFeature } from '../state/features.ts';
 import { readNode } from '../state/fields.ts';
 import type { MemberRecord } from '../state/member-record.ts';
-import { decodePlacementMessage, encodePlacementMessage, type GroupFacts } from '../turn/placement-message.ts';
+import { groupsLayout, type GroupFacts } from '../turn/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Places } from './places.ts';
 
@@ -71,7 +71,7 @@ export class Hearsay {
     this.#changes++;
     for (const group of groups) {
       const writer = new ByteWriter(128).text(this.#turn.options.node);
-      encodePlacementMessage(writer, { kind: 'groups', groups: [group] });
+      groupsLayout.write(writer, [group]);
       const bytes = writer.finish();
       const version = group.term * changesPerTerm + (this.#changes % changesPerTerm);
       if (group.partition < factNamesMax && bytes.length <= factBytesMax)
@@ -104,9 +104,9 @@ export class Hearsay {
   #heard({ bytes }: Fact): void {
     const reader = new ByteReader(bytes);
     const leader = readNode(reader);
-    const message = decodePlacementMessage('groups', reader);
+    const groups = groupsLayout.read(reader);
     const { connected, options } = this.#turn;
-    if (leader === options.node || connected.has(leader) || message.kind !== 'groups') return;
-    if (this.#places.hear(leader, message.groups)) this.#onChange();
+    if (leader === options.node || connected.has(leader)) return;
+    if (this.#places.hear(leader, groups)) this.#onChange();
   }
 }

@@ -8,7 +8,8 @@ import {
   type ClientId,
   type NodeId,
 } from '@skerry/base';
-import { decodePeerFrame, encodePeerFrame, type PeerMessage } from '../turn/peer-message.ts';
+import { decodePeerFrame, encodePeerFrame } from '../turn/peer-frame.ts';
+import type { PeerMessage } from '../turn/peer-message.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import type { RegionContacts } from '../ports/link.ts';
 import type { StorageRecord } from '../ports/storage.ts';

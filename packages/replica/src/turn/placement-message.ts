@@ -1,6 +1,6 @@
-import { partitionId, type ByteReader, type ByteWriter, type NodeId, type PartitionId } from '@skerry/base';
+import { partitionId, type NodeId, type PartitionId } from '@skerry/base';
 import { plainBytes, plainOf } from './plain.ts';
-import { readList, readNode } from '../state/fields.ts';
+import { bool, count, list, node, record, type Alternatives, type Field } from '../state/record.ts';
 
 /** A partition's group as its leader, who tells of it, has it. */
 export interface GroupFacts {
@@ -28,63 +28,17 @@ export type PlacementMessage =
   /** An answer, with what the node had applied by then; null: not all of the partitions are here (any more). */
   | { readonly kind: 'told'; readonly ask: number; readonly answer: unknown };
 
-const kinds: ReadonlySet<string> = new Set<PlacementMessage['kind']>(['groups', 'ask', 'asked', 'told']);
+export const partition: Field<PartitionId> = { write: (w, id) => w.u16(id), read: (r) => partitionId(r.u16()) };
+const plain: Field<unknown> = { write: (w, value) => w.bytes(plainBytes(value)), read: (r) => plainOf(r.bytes()) };
 
-export function isPlacementKind(kind: string): kind is PlacementMessage['kind'] {
-  return kinds.has(kind);
-}
+export const groupsLayout: Field<readonly GroupFacts[]> = list(
+  record<GroupFacts>({ partition, term: count, isChanging: bool, voters: list(node), learners: list(node) }),
+);
 
-export function isPlacementMessage<M extends { readonly kind: string }>(message: M): message is M & PlacementMessage {
-  return kinds.has(message.kind);
-}
-
-export function encodePlacementMessage(writer: ByteWriter, message: PlacementMessage): void {
-  switch (message.kind) {
-    case 'groups':
-      writer.varint(message.groups.length);
-      for (const { partition, term, voters, learners, isChanging } of message.groups) {
-        writer.u16(partition).varint(term).bool(isChanging);
-        for (const nodes of [voters, learners]) {
-          writer.varint(nodes.length);
-          for (const node of nodes) writer.text(node);
-        }
-      }
-      return;
-    case 'ask':
-      writer.varint(message.ask).varint(message.partitions.length);
-      for (const partition of message.partitions) writer.u16(partition);
-      writer.bytes(plainBytes(message.request));
-      return;
-    case 'asked':
-      writer.varint(message.ask).bool(message.isOver);
-      return;
-    case 'told':
-      writer.varint(message.ask).bytes(plainBytes(message.answer));
-      return;
-  }
-}
-
-export function decodePlacementMessage(kind: PlacementMessage['kind'], reader: ByteReader): PlacementMessage {
-  switch (kind) {
-    case 'groups':
-      return { kind, groups: readList(reader, readGroup) };
-    case 'ask':
-      return {
-        kind,
-        ask: reader.varint(),
-        partitions: readList(reader, (r) => partitionId(r.u16())),
-        request: plainOf(reader.bytes()),
-      };
-    case 'asked':
-      return { kind, ask: reader.varint(), isOver: reader.bool() };
-    case 'told':
-      return { kind, ask: reader.varint(), answer: plainOf(reader.bytes()) };
-  }
-}
-
-function readGroup(reader: ByteReader): GroupFacts {
-  const partition = partitionId(reader.u16());
-  const term = reader.varint();
-  const isChanging = reader.bool();
-  return { partition, term, isChanging, voters: readList(reader, readNode), learners: readList(reader, readNode) };
-}
+/** Their bytes are among those of all messages of peers. */
+export const placementMessages: Alternatives<PlacementMessage> = {
+  groups: [19, { groups: groupsLayout }],
+  ask: [20, { ask: count, partitions: list(partition), request: plain }],
+  asked: [21, { ask: count, isOver: bool }],
+  told: [22, { ask: count, answer: plain }],
+};

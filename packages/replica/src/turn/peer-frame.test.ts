@@ -1,0 +1,64 @@
+import { fromHex, toHex } from '@skerry/base';
+import { expect, test } from 'vitest';
+import { decodePeerFrame, encodePeerFrame } from './peer-frame.ts';
+import type { PeerMessage } from './peer-message.ts';
+
+const partition = 258;
+const dot = { replica: 7, sequence: 300 };
+const stamp = { wallMs: 1_000, counter: 2, replica: 7 };
+const value = { parts: [{ type: 'register', stamp, dot, value: Uint8Array.of(9), replaces: null }] };
+const meta = { index: 5, term: 4, config: { voters: ['n1'], votersOutgoing: [], learners: [], learnersNext: [] } };
+const message = { kind: 'timeoutNow', from: 'n1', to: 'n2', term: 3 };
+const group = { partition, term: 3, isChanging: true, voters: ['n1'], learners: ['n2'] };
+const records = [{ key: 'k', value: Uint8Array.of(9) }];
+const gossip = { purpose: { kind: 'news' }, claims: [], facts: [], cursor: 1, rotation: [] };
+
+/** Nodes are upgraded one by one, so these bytes stay. */
+const frames = [
+  [{ kind: 'raft', partition, message }, '010001020b026e31026e3203'],
+  [{ kind: 'forward', partition, number: 1, commands: [Uint8Array.of(9)] }, '0101010201010109'],
+  [
+    { kind: 'forwardRefused', partition, number: 1, ids: [{ client: 'c'.repeat(32), sequence: 2 }] },
+    '01020102010120636363636363636363636363636363636363636363636363636363636363636302',
+  ],
+  [{ kind: 'push', partition, writes: [] }, '0103010200'],
+  [{ kind: 'pushed', partition, dots: [dot] }, '0104010201000000000007ac02'],
+  [{ kind: 'viewAsk', partition, ask: 1, key: 'k' }, '0105010201016b'],
+  [
+    { kind: 'view', partition, ask: 1, writes: [], committed: value },
+    '010601020100011d0101000000000003e80002000000000007000000000007ac0201010900',
+  ],
+  [
+    { kind: 'chunk', partition, term: 3, meta, transfer: 1, number: 2, last: true, records },
+    '0107010203050401026e3100000001020101016b0109',
+  ],
+  [{ kind: 'chunked', partition, transfer: 1, number: -1 }, '010801020100'],
+  [{ kind: 'transfer', partition, to: 'n2' }, '0109010201026e32'],
+  [{ kind: 'peerState', storageFull: true }, '010a01'],
+  [{ kind: 'relay', partition, region: 'r1', frame: Uint8Array.of(9), note: true }, '010b0102027231010901'],
+  [{ kind: 'clockAsk', sentMs: 1 }, '010c01'],
+  [{ kind: 'clock', sentMs: 1, wallMs: 2 }, '010d0102'],
+  [{ kind: 'readAsk', partition, ask: 1, key: 'k' }, '010e010201016b'],
+  [
+    { kind: 'read', partition, ask: 1, applied: 2, value },
+    '010f01020102011d0101000000000003e80002000000000007000000000007ac0201010900',
+  ],
+  [{ kind: 'raftOf', partition, life: 1, message }, '01100102010b026e31026e3203'],
+  [{ kind: 'leave', partition, life: 1 }, '0111010201'],
+  [{ kind: 'left', partition, life: 1, term: 2 }, '011201020102'],
+  [{ kind: 'groups', groups: [group] }, '0113010102030101026e3101026e32'],
+  [{ kind: 'ask', ask: 1, partitions: [partition], request: { key: 'k' } }, '011401010102090801036b657905016b'],
+  [{ kind: 'asked', ask: 2, isOver: true }, '01150201'],
+  [{ kind: 'told', ask: 1, answer: null }, '0116010100'],
+  [{ kind: 'settledAsk', partition, dots: [dot] }, '0117010201000000000007ac02'],
+  [{ kind: 'settled', partition, dots: [dot] }, '0118010201000000000007ac02'],
+  [{ kind: 'gossip', message: gossip }, '01190400000100'],
+] as unknown as readonly (readonly [PeerMessage, string])[];
+
+test.each(frames.map(([one, hex]) => [one.kind, one, hex] as const))(
+  'a message of kind %s has the bytes that other builds read and write',
+  (_, one, hex) => {
+    expect(toHex(encodePeerFrame([one]))).toBe(hex);
+    expect(decodePeerFrame(fromHex(hex)!)).toEqual([one]);
+  },
+);

@@ -1,0 +1,93 @@
+import { ByteReader, ByteWriter, type ClientId } from '@skerry/base';
+import { decodeValue, encodeValue, type Value } from '@skerry/crdt';
+import { decodeMessage, decodeSnapshotMeta, encodeMessage, encodeSnapshotMeta, type Message } from '@skerry/raft';
+import { decodeGossip, encodeGossip } from '../gossip/message.ts';
+import { decodePending, encodePending } from '../state/pending-write.ts';
+import {
+  bool,
+  bytes,
+  client,
+  count,
+  dot,
+  list,
+  node,
+  optional,
+  record,
+  region,
+  text,
+  union,
+  valuesLayout,
+  type Field,
+} from '../state/record.ts';
+import type { PeerMessage } from './peer-message.ts';
+import { partition, placementMessages } from './placement-message.ts';
+
+const message: Field<Message> = { write: encodeMessage, read: decodeMessage };
+const writes = list({ write: encodePending, read: decodePending });
+const dots = list(dot);
+const ids = list(record<{ readonly client: ClientId; readonly sequence: number }>({ client, sequence: count }));
+const fromMinusOne: Field<number> = { write: (w, number) => w.varint(number + 1), read: (r) => r.varint() - 1 };
+
+/** A copy: whoever asked keeps it, while the message is a view of a frame. */
+const value: Field<Value> = {
+  write(w, given) {
+    const writer = new ByteWriter(128);
+    encodeValue(writer, given);
+    w.bytes(writer.finish());
+  },
+  read: (r) => decodeValue(new ByteReader(r.bytes().slice())),
+};
+
+const layout: Field<readonly PeerMessage[]> = list(
+  union<PeerMessage>('kind of peer message', {
+    raft: [0, { partition, message }],
+    forward: [1, { partition, number: count, commands: list(bytes) }],
+    forwardRefused: [2, { partition, number: count, ids }],
+    push: [3, { partition, writes }],
+    pushed: [4, { partition, dots }],
+    viewAsk: [5, { partition, ask: count, key: text }],
+    view: [6, { partition, ask: count, writes, committed: optional(value) }],
+    chunk: [
+      7,
+      {
+        partition,
+        term: count,
+        meta: { write: encodeSnapshotMeta, read: decodeSnapshotMeta },
+        transfer: count,
+        number: count,
+        last: bool,
+        records: valuesLayout,
+      },
+    ],
+    chunked: [8, { partition, transfer: count, number: fromMinusOne }],
+    transfer: [9, { partition, to: optional(node) }],
+    peerState: [10, { storageFull: bool }],
+    relay: [11, { partition, region, frame: bytes, note: bool }],
+    clockAsk: [12, { sentMs: count }],
+    clock: [13, { sentMs: count, wallMs: count }],
+    readAsk: [14, { partition, ask: count, key: text }],
+    read: [15, { partition, ask: count, applied: count, value: optional(value) }],
+    raftOf: [16, { partition, life: count, message }],
+    leave: [17, { partition, life: count }],
+    left: [18, { partition, life: count, term: count }],
+    ...placementMessages,
+    settledAsk: [23, { partition, dots }],
+    settled: [24, { partition, dots }],
+    gossip: [25, { message: { write: encodeGossip, read: decodeGossip } }],
+  }),
+);
+
+/** All messages of a turn for one peer. */
+export function encodePeerFrame(messages: readonly PeerMessage[]): Uint8Array {
+  const writer = new ByteWriter(512);
+  layout.write(writer, messages);
+  return writer.finish();
+}
+
+/** Throws DecodeError for anything that {@link encodePeerFrame} does not make. Bytes are views into `frame`. */
+export function decodePeerFrame(frame: Uint8Array): readonly PeerMessage[] {
+  const reader = new ByteReader(frame);
+  const messages = layout.read(reader);
+  reader.end();
+  return messages;
+}
