@@ -33,94 +33,119 @@ export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, 
   };
   settleBefore(handle, settle);
   const first = new FirstStructures(automerge, handle);
-  const put = handle.put.bind(handle);
-  const insert = handle.insert.bind(handle);
   const putObject = handle.putObject.bind(handle);
-  const insertObject = handle.insertObject.bind(handle);
-  const putTree = handle.putObjectFromHydrate.bind(handle);
-  const insertTree = handle.insertObjectFromHydrate.bind(handle);
-  const spliceTrees = handle.spliceFromHydrate.bind(handle);
-
-  const pathOf = (object: string): DocumentPath => handle.objInfo(object).path ?? [];
-  const check = (object: string, step: string | number, value: unknown): readonly WideNumber[] => {
-    if (typeof step === 'string' && !isWellFormed(step))
-      refuse(pathOf(object), `the name ${JSON.stringify(step)} ${halfPair}`);
-    return checkContent(value, () => [...pathOf(object), step]);
-  };
-  const checkScalar = (
-    object: string,
-    step: string | number,
-    given: { value: unknown; kind: Kind | undefined },
-  ): void => {
-    check(object, step, given.value);
-    if (given.kind === 'timestamp' && Number.isNaN(given.value)) refuse([...pathOf(object), step], noDate);
-  };
-  const kindOf = (value: unknown, kind: Kind | undefined): Kind | undefined =>
-    kind === 'int' && typeof value === 'number' && isWide(value) ? 'f64' : kind;
-  /** In a tree, Automerge makes integers of all whole numbers: those that need another kind are written into it afterwards. */
-  const writeWide = (tree: string, wide: readonly WideNumber[]): void => {
-    for (const { path, value } of wide) {
-      const parent = path.slice(0, -1).reduce<string>((id, step) => idAt(handle, id, step), tree);
-      put(parent, path.at(-1) ?? 0, value, 'f64');
-    }
-  };
   const makeFirst = (object: string, name: string | number, value: unknown): boolean => {
     if (typeof name === 'number') return false;
-    if (pathOf(object).length >= documentDepthMax)
-      refuse([...pathOf(object), name], `a document is at most ${documentDepthMax} levels deep`);
+    if (pathOf(handle, object).length >= documentDepthMax)
+      refuse([...pathOf(handle, object), name], `a document is at most ${documentDepthMax} levels deep`);
     return first.make(object, name, value === '' ? 'text' : Array.isArray(value) ? 'list' : 'map');
   };
 
+  guardValues(handle);
+  const putTree = handle.putObjectFromHydrate.bind(handle);
   const guards: Partial<DocumentHandle> = {
-    put(object, prop, value, kind) {
-      checkScalar(object, prop, { value, kind });
-      put(object, prop, value, kindOf(value, kind));
-    },
-    insert(object, index, value, kind) {
-      checkScalar(object, index, { value, kind });
-      insert(object, index, value, kindOf(value, kind));
-    },
     putObject(object, prop, value) {
-      check(object, prop, value);
+      check(handle, { object, step: prop }, value);
       if (value === '' && makeFirst(object, prop, value)) return idAt(handle, object, prop);
       return putObject(object, prop, value);
     },
-    insertObject(object, index, value) {
-      check(object, index, value);
-      return insertObject(object, index, value);
-    },
     putObjectFromHydrate(object, prop, value: object) {
       settle();
-      const write = (): void => {
-        const wide = check(object, prop, value);
-        writeWide(putTree(object, prop, wide.length === 0 ? value : withoutWide(value)), wide);
-      };
+      const write = (): void => void putTree(object, prop, value);
       if (Object.keys(value).length > 0) write();
       else {
         writeGiven = () => {
           if (!makeFirst(object, prop, value)) write();
-          else if (Object.keys(value).length > 0) fillStructure(memberAt(draft, [...pathOf(object), prop]), value);
+          else if (Object.keys(value).length > 0)
+            fillStructure(memberAt(draft, [...pathOf(handle, object), prop]), value);
         };
       }
       // Drafts do not look at it.
       return '';
     },
-    insertObjectFromHydrate(object, index, value) {
-      const wide = check(object, index, value);
-      const tree = insertTree(object, index, wide.length === 0 ? value : withoutWide(value));
-      writeWide(tree, wide);
-      return tree;
+  };
+  Object.assign(handle, guards);
+  return settle;
+}
+
+/** What cannot be kept is refused, and numbers stay what they are. */
+function guardValues(handle: DocumentHandle): void {
+  const put = handle.put.bind(handle);
+  const insert = handle.insert.bind(handle);
+  const insertObject = handle.insertObject.bind(handle);
+  const putTree = handle.putObjectFromHydrate.bind(handle);
+  const insertTree = handle.insertObjectFromHydrate.bind(handle);
+  const spliceTrees = handle.spliceFromHydrate.bind(handle);
+  /** In a tree, Automerge makes integers of all whole numbers: those that need another kind are written into it afterwards. */
+  const writeWide = (tree: string, wide: readonly WideNumber[]): string => {
+    for (const { path, value } of wide) {
+      const parent = path.slice(0, -1).reduce<string>((id, step) => idAt(handle, id, step), tree);
+      put(parent, path.at(-1) ?? 0, value, 'f64');
+    }
+    return tree;
+  };
+  const guards: Partial<DocumentHandle> = {
+    put(object, step, value, kind) {
+      checkScalar(handle, { object, step }, { value, kind });
+      put(object, step, value, kindOf(value, kind));
+    },
+    insert(object, step, value, kind) {
+      checkScalar(handle, { object, step }, { value, kind });
+      insert(object, step, value, kindOf(value, kind));
+    },
+    insertObject(object, step, value) {
+      check(handle, { object, step }, value);
+      return insertObject(object, step, value);
+    },
+    putObjectFromHydrate(object, step, value: object) {
+      const wide = check(handle, { object, step }, value);
+      return writeWide(putTree(object, step, wide.length === 0 ? value : withoutWide(value)), wide);
+    },
+    insertObjectFromHydrate(object, step, value) {
+      const wide = check(handle, { object, step }, value);
+      return writeWide(insertTree(object, step, wide.length === 0 ? value : withoutWide(value)), wide);
     },
     spliceFromHydrate(object, index, deleted, values: readonly unknown[]) {
       const wide = values.flatMap((value, i) =>
-        check(object, index + i, value).map((found) => ({ ...found, path: [index + i, ...found.path] })),
+        check(handle, { object, step: index + i }, value).map((found) => ({
+          ...found,
+          path: [index + i, ...found.path],
+        })),
       );
       spliceTrees(object, index, deleted, wide.length === 0 ? values : withoutWide(values));
       writeWide(object, wide);
     },
   };
   Object.assign(handle, guards);
-  return settle;
+}
+
+/** A member of an object, or an item of a list. */
+interface Place {
+  readonly object: string;
+  readonly step: string | number;
+}
+
+function pathOf(handle: DocumentHandle, object: string): DocumentPath {
+  return handle.objInfo(object).path ?? [];
+}
+
+function check(handle: DocumentHandle, { object, step }: Place, value: unknown): readonly WideNumber[] {
+  if (typeof step === 'string' && !isWellFormed(step))
+    refuse(pathOf(handle, object), `the name ${JSON.stringify(step)} ${halfPair}`);
+  return checkContent(value, () => [...pathOf(handle, object), step]);
+}
+
+function checkScalar(
+  handle: DocumentHandle,
+  at: Place,
+  { value, kind }: { value: unknown; kind: Kind | undefined },
+): void {
+  check(handle, at, value);
+  if (kind === 'timestamp' && Number.isNaN(value)) refuse([...pathOf(handle, at.object), at.step], noDate);
+}
+
+function kindOf(value: unknown, kind: Kind | undefined): Kind | undefined {
+  return kind === 'int' && typeof value === 'number' && isWide(value) ? 'f64' : kind;
 }
 
 /** What drafts, and edits of texts in them, read and write by. */

@@ -62,49 +62,61 @@ export async function loadDocumentEngine(): Promise<DocumentEngine> {
   return engineOn(automerge);
 }
 
-function engineOn(automerge: typeof Automerge): DocumentEngine {
-  // An actor that never edits, so that loading draws no random one.
-  const readerActor = '00';
-  const load = (chunks: readonly Uint8Array[], actor = readerActor): Automerge.Doc<Draft> => {
-    const frames = chunks.flatMap(framesOf);
-    const saved = frames.filter(({ type }) => type === savedDocumentType).map(({ bytes }) => bytes);
-    const changes = frames.filter(({ type }) => type !== savedDocumentType).map(({ bytes }) => bytes);
-    try {
-      // Not loadIncremental: it skips what it cannot parse and says nothing.
-      const first =
-        saved[0] === undefined ? automerge.init<Draft>({ actor }) : automerge.load<Draft>(saved[0], { actor });
-      const doc = saved
-        .slice(1)
-        .reduce((all, bytes) => automerge.merge(all, automerge.load<Draft>(bytes, { actor: readerActor })), first);
-      return automerge.applyChanges(doc, changes)[0];
-    } catch (error) {
-      throw new DecodeError(`not an Automerge document: ${String(error)}`);
-    }
-  };
-  const apply = (
-    chunks: readonly Uint8Array[],
-    actor: string,
-    edit: Edit,
-  ): { after: Automerge.Doc<Draft>; bytes: Uint8Array | null; operations: number } => {
-    const before = load(chunks, actor);
-    const heads = automerge.getHeads(before);
-    const countBefore = automerge.stats(before).numOps;
-    // Time 0: Automerge would ask the wall clock for a time that nothing here reads.
-    const after = automerge.change(before, { time: 0 }, (draft) => {
-      const settle = guardDraft(automerge, automerge.getBackend(before), draft);
-      withStack(() => {
-        edit(draft, textEdits(automerge, draft));
-        settle();
-      });
+/** An actor that never edits, so that loading draws no random one. */
+const readerActor = '00';
+
+interface Edited {
+  readonly after: Automerge.Doc<Draft>;
+  readonly bytes: Uint8Array | null;
+  readonly operations: number;
+}
+
+function loaded(automerge: typeof Automerge, chunks: readonly Uint8Array[], actor = readerActor): Automerge.Doc<Draft> {
+  const frames = chunks.flatMap(framesOf);
+  const saved = frames.filter(({ type }) => type === savedDocumentType).map(({ bytes }) => bytes);
+  const changes = frames.filter(({ type }) => type !== savedDocumentType).map(({ bytes }) => bytes);
+  try {
+    // Not loadIncremental: it skips what it cannot parse and says nothing.
+    const first =
+      saved[0] === undefined ? automerge.init<Draft>({ actor }) : automerge.load<Draft>(saved[0], { actor });
+    const doc = saved
+      .slice(1)
+      .reduce((all, bytes) => automerge.merge(all, automerge.load<Draft>(bytes, { actor: readerActor })), first);
+    return automerge.applyChanges(doc, changes)[0];
+  } catch (error) {
+    throw new DecodeError(`not an Automerge document: ${String(error)}`);
+  }
+}
+
+function edited(
+  automerge: typeof Automerge,
+  chunks: readonly Uint8Array[],
+  { actor, edit }: { actor: string; edit: Edit },
+): Edited {
+  const before = loaded(automerge, chunks, actor);
+  const heads = automerge.getHeads(before);
+  const countBefore = automerge.stats(before).numOps;
+  // Time 0: Automerge would ask the wall clock for a time that nothing here reads.
+  const after = automerge.change(before, { time: 0 }, (draft) => {
+    const settle = guardDraft(automerge, automerge.getBackend(before), draft);
+    withStack(() => {
+      edit(draft, textEdits(automerge, draft));
+      settle();
     });
-    // The handle of `before` has changes that came into it beside the draft, also where the draft itself changed nothing.
-    const changes = automerge.getChangesSince(after, heads);
-    return {
-      after,
-      bytes: changes.length === 0 ? null : joined(changes),
-      operations: automerge.stats(after).numOps - countBefore,
-    };
+  });
+  // The handle of `before` has changes that came into it beside the draft, also where the draft itself changed nothing.
+  const changes = automerge.getChangesSince(after, heads);
+  return {
+    after,
+    bytes: changes.length === 0 ? null : joined(changes),
+    operations: automerge.stats(after).numOps - countBefore,
   };
+}
+
+function engineOn(automerge: typeof Automerge): DocumentEngine {
+  const load = (chunks: readonly Uint8Array[]): Automerge.Doc<Draft> => loaded(automerge, chunks);
+  const apply = (chunks: readonly Uint8Array[], actor: string, edit: Edit): Edited =>
+    edited(automerge, chunks, { actor, edit });
   return {
     read(chunks) {
       return automerge.toJS(load(chunks));
@@ -137,12 +149,12 @@ function engineOn(automerge: typeof Automerge): DocumentEngine {
       const own = hashesOf(automerge, nameless.after, namelessActor).at(-1);
       const first = own === undefined ? nameless : apply([], actorAfter(own), fill);
       const base = first.bytes === null ? [] : [first.bytes];
-      const edited = apply(base, actor, edit);
-      const bytes = [...base, ...(edited.bytes === null ? [] : [edited.bytes])];
-      const operations = first.operations + edited.operations;
+      const last = apply(base, actor, edit);
+      const bytes = [...base, ...(last.bytes === null ? [] : [last.bytes])];
+      const operations = first.operations + last.operations;
       return {
         change: bytes.length === 0 ? null : { bytes: joined(bytes), operations },
-        value: automerge.toJS(edited.after),
+        value: automerge.toJS(last.after),
       };
     },
     compact(chunks) {

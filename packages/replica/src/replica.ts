@@ -31,6 +31,7 @@ import { Turn } from './turn/turn.ts';
 import { partitionMetrics } from './admin/metrics.ts';
 import { Watches } from './reads/watches.ts';
 import { Batcher, batchings } from './turn/batcher.ts';
+import type { PartitionEvents } from './group/events.ts';
 
 /** Longer than it takes a node to notice that its disk is full, which it looks at once a second. */
 const fullHandOverMs = 3_000;
@@ -73,34 +74,7 @@ export class Replica {
     this.#clock = new HybridClock(options.replica);
     this.#quorumless = new Quorumless(this.#turn, this.#clock);
     this.#saves.sent(now.monoMs);
-    const events = {
-      onApplied: (partition: Partition, batch: Parameters<Watches['applied']>[1]) => {
-        this.#watches.applied(partition, batch);
-        this.#transactions.applied(partition, batch);
-        if (batch.membersChanged) this.#admin.membersChanged();
-        if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
-        this.#regions.applied();
-        this.#stampsAhead += batch.stampsAhead;
-        for (const conflict of batch.conflicts) this.#conflicts.count(conflict);
-      },
-      onInstalled: (partition: Partition) => {
-        this.#watches.installed(partition);
-        this.#regions.changed();
-        this.#regions.applied();
-        this.#admin.membersChanged();
-      },
-      onMissedSplit: (partition: Partition, wasHere: boolean) => this.#splits.missed(partition, wasHere),
-      onLetGo: ({ id }: Partition) => {
-        this.#partitions[id]?.clear();
-        this.#partitions[id] = open(id);
-        this.#saveState();
-        this.#regions.adopt(this.#partitions[id]);
-        this.#admin.membersChanged();
-      },
-      onTopology: () => this.#admin.topologyChanged(),
-    };
-    const open = (id: PartitionId): Partition => new Partition({ id, turn: this.#turn, clock: this.#clock, events });
-    this.#partitions = Array.from({ length: this.#turn.slices.count }, (_, index) => open(index as PartitionId));
+    this.#partitions = Array.from({ length: this.#turn.slices.count }, (_, index) => this.#open(index as PartitionId));
     this.#places = new Places(this.#turn, this.#partitions, {
       onAway: (partition) => this.#spread.moveAway(partition),
       onHeardOf: (slice) => this.#splits.heardOf(slice),
@@ -110,14 +84,9 @@ export class Replica {
     const placed = { partitions: this.#partitions, places: this.#places };
     this.#splits = new Splits(this.#turn, {
       ...placed,
-      open,
+      open: (id) => this.#open(id),
       onDue: () => this.#spread.beforeSplit(),
-      onSplit: (half, whole) => {
-        this.#regions.adopt(half);
-        this.#regions.applied();
-        this.#admin.membersChanged();
-        this.#spread.split(half.id, whole);
-      },
+      onSplit: (half, whole) => this.#onSplit(half, whole),
     });
     this.#mover = new Mover(this.#turn, this.#partitions, this.#places);
     this.#leaders = new Leaders(this.#turn, this.#partitions, this.#places);
@@ -146,8 +115,7 @@ export class Replica {
       growth: this.#growth,
     });
     this.#spread = new Spread(this.#turn, {
-      partitions: this.#partitions,
-      places: this.#places,
+      ...placed,
       requests: this.#requests,
       watches: this.#watches,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
@@ -156,6 +124,44 @@ export class Replica {
     this.#admin.membersChanged();
     // Requests may come before the first tick, and what is left here of a partition that has moved away is old.
     this.#places.tick();
+  }
+
+  /** A partition as the disk has it, and who hears of what happens in it. */
+  #open(id: PartitionId): Partition {
+    const events: PartitionEvents<Partition> = {
+      onApplied: (partition, batch) => {
+        this.#watches.applied(partition, batch);
+        this.#transactions.applied(partition, batch);
+        if (batch.membersChanged) this.#admin.membersChanged();
+        if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
+        this.#regions.applied();
+        this.#stampsAhead += batch.stampsAhead;
+        for (const conflict of batch.conflicts) this.#conflicts.count(conflict);
+      },
+      onInstalled: (partition) => {
+        this.#watches.installed(partition);
+        this.#regions.changed();
+        this.#regions.applied();
+        this.#admin.membersChanged();
+      },
+      onMissedSplit: (partition, wasHere) => this.#splits.missed(partition, wasHere),
+      onLetGo: ({ id }) => {
+        this.#partitions[id]?.clear();
+        this.#partitions[id] = this.#open(id);
+        this.#saveState();
+        this.#regions.adopt(this.#partitions[id]);
+        this.#admin.membersChanged();
+      },
+      onTopology: () => this.#admin.topologyChanged(),
+    };
+    return new Partition({ id, turn: this.#turn, clock: this.#clock, events });
+  }
+
+  #onSplit(half: Partition, whole: PartitionId): void {
+    this.#regions.adopt(half);
+    this.#regions.applied();
+    this.#admin.membersChanged();
+    this.#spread.split(half.id, whole);
   }
 
   /** A client asks; exactly one answer comes out of a later flush, except for a watch, which gets many. */

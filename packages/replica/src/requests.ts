@@ -27,15 +27,15 @@ import type { Transactions } from './transactions/transactions.ts';
 import type { Asking } from './turn/asking.ts';
 import type { RequestHandle } from './turn/replica-api.ts';
 import type { Turn } from './turn/turn.ts';
-import { refusalOf } from './turn/validate.ts';
+import { refusalOf, type Refusal } from './turn/validate.ts';
 import { errorAnswer, writeAnswer } from './writes/answers.ts';
 import { withLimit } from './writes/limited.ts';
 import { keysOf, toCommand } from './writes/to-command.ts';
 import type { Asker, WriteEnd } from './writes/waiting-writes.ts';
 
+/** The one record of a request here. Whoever serves it sees `open` fall when it is answered, or nobody waits any more. */
 interface OpenRequest {
   open: boolean;
-  readonly asker: Asker | null;
   readonly request: ClientRequest;
   readonly sinceMs: number;
   /** Of one partition alone, and another node's or a family's to ask again. */
@@ -55,6 +55,10 @@ interface Circumstances {
   /** It was let in before, here or at the node whose errand it is: no limit turns it away. */
   readonly isTaken: boolean;
 }
+
+type Order =
+  | Parameters<RegionDirectory['request'] | Admin['request']>[0]
+  | Extract<ClientRequest['operation'], { kind: 'splitPartitions' }>;
 
 const asUsual: Circumstances = { isTaken: false };
 
@@ -129,8 +133,7 @@ export class Requests {
       case 'list':
         return this.#parts.lists.read(operation, request.timeoutMs, this.#ask(handle));
       case 'conflicts':
-        this.#turn.answer(handle, this.#parts.conflicts.page(operation));
-        return;
+        return this.#turn.answer(handle, this.#parts.conflicts.page(operation));
       case 'receipt':
         return this.#receipt(handle, operation.receipt, operation.wait, request.timeoutMs);
       case 'resolve': {
@@ -153,26 +156,27 @@ export class Requests {
         return;
       }
       case 'status':
-        this.#turn.answer(handle, { kind: 'status', status: this.#parts.admin.status() });
-        return;
+        return this.#turn.answer(handle, { kind: 'status', status: this.#parts.admin.status() });
+      default: {
+        const refused = this.#operate(operation, request.timeoutMs, this.#ask(handle));
+        if (refused !== null) this.#refuse(handle, refused.code, refused.detail);
+      }
+    }
+  }
+
+  /** What operators ask. Answers why it is refused, if it is. */
+  #operate(operation: Order, timeoutMs: number | null, asking: Asking): Refusal | null {
+    const { regions, growth, admin } = this.#parts;
+    switch (operation.kind) {
       case 'regions':
       case 'addRegion':
-      case 'evictRegion': {
-        const refused = this.#parts.regions.request(operation, request.timeoutMs, this.#ask(handle));
-        if (refused !== null) this.#refuse(handle, refused.code, refused.detail);
-        return;
-      }
-      case 'splitPartitions': {
-        const refused = this.#parts.growth.request(operation.count, request.timeoutMs, this.#ask(handle));
-        if (refused !== null) this.#refuse(handle, refused.code, refused.detail);
-        return;
-      }
+      case 'evictRegion':
+        return regions.request(operation, timeoutMs, asking);
+      case 'splitPartitions':
+        return growth.request(operation.count, timeoutMs, asking);
       case 'transferLeadership':
-      case 'changeMembers': {
-        const refused = this.#parts.admin.request(operation, request.timeoutMs, this.#ask(handle));
-        if (refused !== null) this.#refuse(handle, refused.code, refused.detail);
-        return;
-      }
+      case 'changeMembers':
+        return admin.request(operation, timeoutMs, asking);
     }
   }
 
@@ -182,16 +186,13 @@ export class Requests {
     const open = this.#open.get(handle);
     if (open === undefined) return;
     open.open = false;
-    if (open.asker !== null) open.asker.open = false;
     this.#open.delete(handle);
   }
 
   /** Those that wait for something of this partition, which is here no more; null: of any. They are not open any longer. */
   takeOpen(partition: PartitionId | null): OpenCall[] {
-    return this.#open.entries().flatMap(([handle, { open, asker, request, sinceMs, isShare }]) => {
-      // Its answer is on its way.
-      if (!open || asker?.open === false) return [];
-      if (isShare) return [];
+    return this.#open.entries().flatMap(([handle, { open, request, sinceMs, isShare }]) => {
+      if (!open || isShare) return [];
       const scope = scopeOf(request.operation, this.#turn);
       if (scope !== 'all' && !scope.some((id) => partition === null || id === partition)) return [];
       this.cancel(handle);
@@ -280,20 +281,19 @@ export class Requests {
     const isErrand = this.#at !== undefined && this.#turn.slices.familyOf(this.#at).length > 1;
     const tell = (end: WriteEnd): void =>
       this.#turn.answer(handle, isErrand && end.kind === 'leaseOrder' ? withOrder(toAnswer(end), end) : toAnswer(end));
-    const asker: Asker = { open: true, tell };
-    this.#open.set(handle, this.#opened(asker));
-    return asker;
+    return this.#opened(handle, tell);
   }
 
-  #opened(asker: Asker | null): OpenRequest {
+  #opened<Tell>(handle: RequestHandle, tell: Tell): OpenRequest & { tell: Tell } {
     const request = assertPresent(this.#started, 'a request is being started');
-    return { open: true, asker, request, sinceMs: this.#turn.now.monoMs, isShare: this.#at !== undefined };
+    const open = { open: true, tell, request, sinceMs: this.#turn.now.monoMs, isShare: this.#at !== undefined };
+    this.#open.set(handle, open);
+    return open;
   }
 
   /** An open request: it is answered the first time, unless the asker is gone by then. */
   #ask(handle: RequestHandle): Asking {
-    const flag = this.#opened(null);
-    this.#open.set(handle, flag);
+    const flag = this.#opened(handle, null);
     return {
       isOpen: () => flag.open,
       answer: (answer) => {

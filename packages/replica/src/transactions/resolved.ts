@@ -2,7 +2,7 @@ import type { PartitionId } from '@skerry/base';
 import type { WaitingRead } from '../group/reads.ts';
 import type { Agreements } from '../regions/agreements.ts';
 import type { CommandId } from '../state/command.ts';
-import type { Asker, WriteEnd } from '../writes/waiting-writes.ts';
+import { tell, type Asker, type WriteEnd } from '../writes/waiting-writes.ts';
 import type { HeldKeys } from './held-keys.ts';
 import type { Whereabouts } from './passing.ts';
 import type { Participant } from './spanning-calls.ts';
@@ -119,10 +119,4 @@ export class Resolved {
     late.parts.delete(part);
     if (late.parts.size === 0) tell(late.asker, late.end);
   }
-}
-
-function tell(asker: Asker, end: WriteEnd): void {
-  if (!asker.open) return;
-  asker.open = false;
-  asker.tell(end);
 }

@@ -3,7 +3,7 @@ import type { CommandId } from '../state/command.ts';
 import { abroadFeature, spanningFeature } from '../state/features.ts';
 import type { OfflineCore } from '../offline/core.ts';
 import { idAt, participantsOf, partOf, textOfName, touchOfTxn, type SpanningTxn } from '../state/spanning-txn.ts';
-import type { Asker, WriteEnd } from '../writes/waiting-writes.ts';
+import { tell, type Asker, type WriteEnd } from '../writes/waiting-writes.ts';
 import type { Writes } from '../writes/writes.ts';
 import type { Passing, Whereabouts } from './passing.ts';
 
@@ -213,10 +213,4 @@ export class SpanningCalls {
       asker: ofHome,
     });
   }
-}
-
-function tell(asker: Asker, end: WriteEnd): void {
-  if (!asker.open) return;
-  asker.open = false;
-  asker.tell(end);
 }

@@ -1,4 +1,4 @@
-import { registerValue, valueStamp, valueType, type Value } from '@skerry/crdt';
+import { registerValue, valueStamp, valueType, type Stamp, type Value } from '@skerry/crdt';
 import { versionOf } from '../state/names.ts';
 import type { Answer, KeyAnswer, ReplicaErrorCode, ValueType, ValueView, WriteOperation } from '@skerry/api';
 import { viewOf } from '../state/view.ts';
@@ -49,45 +49,15 @@ export function writeAnswer(
     case 'undecided':
       return { ...withoutEffect(operation, 'undecided', true), ticket: ticket() } as Answer;
     case 'applied':
-      return {
-        kind: 'key',
-        valid: true,
-        timeout: false,
-        value: null,
-        version: versionOf(end.stamp),
-        outcome: 'applied',
-      };
+      return keyAnswer(end.stamp, 'applied');
     case 'updated':
-      return {
-        kind: 'key',
-        valid: true,
-        timeout: false,
-        value: null,
-        version: versionOf(end.stamp),
-        outcome: 'applied',
-        ...shown(end.value),
-      };
+      return Object.assign(keyAnswer(end.stamp, 'applied'), shown(end.value));
     case 'declined':
-      return {
-        kind: 'key',
-        valid: false,
-        timeout: false,
-        value: null,
-        version: versionOf(end.stamp),
-        outcome: 'refused',
-        ...shown(end.value),
-      };
+      return Object.assign(keyAnswer(end.stamp, 'refused'), shown(end.value));
     case 'promoted':
       return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(end.stamp) };
     case 'refused':
-      return {
-        kind: 'key',
-        valid: false,
-        timeout: false,
-        value: end.value,
-        version: versionOf(end.stamp),
-        outcome: 'refused',
-      };
+      return keyAnswer(end.stamp, 'refused', end.value);
     case 'txn':
       return {
         kind: 'txn',
@@ -111,6 +81,10 @@ export function writeAnswer(
         return errorAnswer('TICKET_UNKNOWN', 'the session is forgotten');
       return errorAnswer(end.code, errorDetails[end.code]);
   }
+}
+
+function keyAnswer(stamp: Stamp | null, outcome: 'applied' | 'refused', value: Uint8Array | null = null): KeyAnswer {
+  return { kind: 'key', valid: outcome === 'applied', timeout: false, value, version: versionOf(stamp), outcome };
 }
 
 const errorDetails = {

@@ -38,6 +38,13 @@ export interface Asker {
   open: boolean;
 }
 
+/** The first end counts. */
+export function tell(asker: Asker, end: WriteEnd): void {
+  if (!asker.open) return;
+  asker.open = false;
+  asker.tell(end);
+}
+
 /** How a write ends for its askers. */
 export type WriteEnd =
   | CommandResult

@@ -2,7 +2,14 @@ import type { PartitionCore } from '../group/core.ts';
 import { commandBytes, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 import { Renewals } from './renewals.ts';
-import { WaitingWrites, type Asker, type WaitingWrite, type WriteEnd, type WriteRequest } from './waiting-writes.ts';
+import {
+  tell,
+  WaitingWrites,
+  type Asker,
+  type WaitingWrite,
+  type WriteEnd,
+  type WriteRequest,
+} from './waiting-writes.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';
 
 /** Runs `run` once the writes without quorum that this node holds of `keys` are promoted; `isOpen`: somebody still wants it. */
@@ -41,7 +48,7 @@ export class Writes {
     const { id } = command;
     const known = this.#knownResult(id);
     if (known !== null) {
-      this.#answer([asker], known);
+      tell(asker, known);
       return;
     }
     let write = this.#waiting.find(id);
@@ -218,7 +225,7 @@ export class Writes {
       const isAlone = write.askers.every((other) => other === asker || !other.open);
       if (write.sends === 0 && !write.retry && isAlone) {
         this.#waiting.remove(write);
-        this.#answer([asker], { kind: 'timedOut' });
+        tell(asker, { kind: 'timedOut' });
         return;
       }
       if (!write.fencing) {
@@ -227,7 +234,7 @@ export class Writes {
       }
       turn.at(turn.now.monoMs + fenceGraceMs, () => {
         if (!asker.open) return;
-        this.#answer([asker], { kind: 'undecided' });
+        tell(asker, { kind: 'undecided' });
         if (write.askers.every((other) => !other.open)) this.#waiting.remove(write);
       });
     });
@@ -241,10 +248,6 @@ export class Writes {
   }
 
   #answer(askers: readonly Asker[], end: WriteEnd): void {
-    for (const asker of askers) {
-      if (!asker.open) continue;
-      asker.open = false;
-      asker.tell(end);
-    }
+    for (const asker of askers) tell(asker, end);
   }
 }
