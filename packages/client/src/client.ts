@@ -338,7 +338,10 @@ export class Client extends TypedValues {
     return answerOf(await this.#ask({ kind: 'status' }, { blocking: false, ...options }), 'status').status;
   }
 
-  /** Hands leadership of one partition, or of all, to a node, or to any. Not repeated by itself: CONNECTION_LOST is indefinite. */
+  /**
+   * Hands leadership of a partition to a node, or to any. Without `partition`: of all that both `to` and the connected node hold; without
+   * either, of those that the connected node leads. Not repeated by itself: CONNECTION_LOST is indefinite.
+   */
   async transferLeadership({
     partition = null,
     to = null,

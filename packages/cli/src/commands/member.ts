@@ -106,7 +106,7 @@ function replaceCommand(context: CliContext): Command {
 function transferCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('transfer')))
     .description('hand leadership over')
-    .argument('[node]', 'to whom; the leader chooses if left out')
+    .argument('[node]', 'to whom; if left out, the node that is asked gives up what it leads')
     .option('--partition <number>', 'of this partition alone, as skerry status numbers them', parseIndex);
   return onSession<CallFlags & { partition?: number }>(context, command, async (session, flags, [node]) => {
     await session.db.transferLeadership(

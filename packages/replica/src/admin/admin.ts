@@ -279,12 +279,14 @@ export class Admin {
     timeoutMs: number | null,
     asking: Asking,
   ): Refusal | null {
-    const chosen = this.#partitions.filter(({ id, leader }) =>
-      partition === null ? leader === this.#turn.options.node : id === partition,
-    );
+    const chosen = this.#partitions.filter(({ id, leader, config }) => {
+      if (partition !== null) return id === partition;
+      if (to === null) return leader === this.#turn.options.node;
+      return this.#turn.slices.has(id) && !this.#places.isAway(id) && config.voters.includes(to);
+    });
     if (partition !== null && chosen.length === 0)
       return { code: 'BAD_REQUEST', detail: `there is no partition ${partition}` };
-    if (to !== null && chosen.some(({ config }) => !config.voters.includes(to)))
+    if (to !== null && !chosen.some(({ config }) => config.voters.includes(to)))
       return { code: 'MEMBER_UNKNOWN', detail: `${to} is not a voter` };
     const before: Map<Partition, NodeId | null> = new Map(chosen.map((one) => [one, one.leader]));
     const isMoved = (one: Partition): boolean =>

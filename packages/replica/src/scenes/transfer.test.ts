@@ -1,0 +1,28 @@
+import { nodeId } from '@skerry/base';
+import { expect, it } from 'vitest';
+import { World } from '../testing/world.ts';
+
+function leadersAt(world: World, name: string): readonly (string | null)[] {
+  return world
+    .replica(name)
+    .status()
+    .partitions.map(({ leader }) => leader);
+}
+
+it.each(['n1', 'n2', 'n3'])('all partitions go to the node that is named, when %s is asked', (asked) => {
+  const world = new World({ partitionCount: 3 });
+  world.until(() => leadersAt(world, asked).every((leader) => leader !== null));
+  for (const to of ['n1', 'n2']) {
+    const answer = world.settle(world.call(asked, { kind: 'transferLeadership', partition: null, to: nodeId(to) }));
+    expect(answer).toEqual({ kind: 'done' });
+    expect(leadersAt(world, asked)).toEqual([to, to, to]);
+  }
+});
+
+it('a node that leads nothing refuses to hand over to a stranger, too', () => {
+  const world = new World({});
+  const leader = world.awaitLeader();
+  const follower = world.names.find((name) => name !== leader)!;
+  const answer = world.settle(world.call(follower, { kind: 'transferLeadership', partition: null, to: nodeId('n9') }));
+  expect(answer).toMatchObject({ kind: 'error', code: 'MEMBER_UNKNOWN' });
+});
