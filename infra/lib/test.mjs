@@ -16,8 +16,17 @@ export function testSteps(vitestArgs) {
   ];
 }
 
+/** Tests that pages made from the code are up to date. */
+const madePages = [
+  'packages/protocol/src/errors.test.ts',
+  'packages/protocol/src/version.test.ts',
+  'packages/server/src/reload.test.ts',
+  'test/planted/planted.test.ts',
+  'test/bench/readme.test.ts',
+];
+
 export function checkSteps() {
-  return [...staticSteps(), ['house rules', () => vitest(['unit'], ['test/tidy'])]];
+  return [...staticSteps(), ['house rules', () => vitest(['unit'], ['test/tidy', ...madePages])]];
 }
 
 function staticSteps() {

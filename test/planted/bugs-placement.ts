@@ -25,8 +25,8 @@ export const placementBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/replica/src/partition.ts',
-        find: 'if (this.#receiver.tidy()) this.departure.ask(leader);',
-        replace: 'if (this.#receiver.tidy()) this.#events.onLetGo(this);',
+        find: 'if (this.receiver.tidy()) this.departure.ask(leader);',
+        replace: 'if (this.receiver.tidy()) this.#events.onLetGo(this);',
       },
     ],
     bench: placement,
