@@ -13,8 +13,8 @@
  * 3. The stamp of a new operation lies above every stamp in the state it was prepared from.
  * 4. `compactValue` is told of dots only that the state holds. Without it, contexts and counters grow with every hole.
  *    It may leave equal states in different bytes; one state exchange levels them.
- * 5. A tombstone is dropped only when every region has applied the delete (I11). From then on `applyOperation` is told which dots
- *    have been applied, and a writer sees all that it has written itself.
+ * 5. Once tombstones are dropped, `applyOperation` is told which dots have been applied, and a writer sees all that it has written
+ *    itself. The state of a region that may not have applied those deletes meets another by `joinValues` (I11).
  * 6. Decoded values are views of the bytes they were decoded from.
  */
 export {
@@ -100,3 +100,4 @@ export { loadDocumentEngine, type DocumentEdit, type DocumentEngine, type TextEd
 export { valueDigest } from './digest.ts';
 export type { Digest } from './mixing.ts';
 export { withoutSeen } from './without-seen.ts';
+export { isOrphan, joinValues, knowsWrite, type Joined, type Side } from './join.ts';

@@ -39,6 +39,8 @@ type Shared =
   | 'digest'
   | 'dots'
   | 'withoutSeen'
+  | 'knows'
+  | 'isSeen'
   | 'encode'
   | 'decode'
   | 'observe'
@@ -65,6 +67,8 @@ export function observedRemove<Name extends string, Payload>(
       const writes = storeWithoutSeen(state.writes, own?.writes ?? null, seen);
       return writes === state.writes ? state : { ...state, writes };
     },
+    knows: storeKnows,
+    isSeen: isStoreSeen,
     encode(w: ByteWriter, state) {
       encodeLifetime(w, state);
       encodeStore(w, state.writes, codec);
@@ -114,6 +118,14 @@ export function mixStore(state: Lifetime & { readonly writes: DotStore<unknown> 
 
 export function storeDots({ writes }: { readonly writes: DotStore<unknown> }): readonly Dot[] {
   return writes.entries.values().map(({ dot }) => dot);
+}
+
+export function storeKnows({ writes }: { readonly writes: DotStore<unknown> }, write: Dot): boolean {
+  return writes.context.has(write);
+}
+
+export function isStoreSeen({ writes }: { readonly writes: DotStore<unknown> }, seen: CausalContext): boolean {
+  return seen.covers(writes.context);
 }
 
 export function storeWithoutSeen<T>(store: DotStore<T>, own: DotStore<T> | null, seen: CausalContext): DotStore<T> {

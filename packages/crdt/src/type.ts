@@ -79,6 +79,11 @@ export interface Receiver<State> {
   readonly applied: CausalContext;
 }
 
+/** The other side of a join. `takes`: the part comes to it; else its own state is given to the part's replica. */
+export interface Joining<State> extends Receiver<State> {
+  readonly takes: boolean;
+}
+
 /**
  * All that the store has to know of one type of value: one file in `types/` describes it, and one line in `types/registry.ts`
  * makes it known. Values, writes and what deletes saw are immutable, and carry the name of their type as `type`.
@@ -103,6 +108,14 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   dots(state: State): readonly Dot[];
   /** What is left of a part of another replica where `seen` has been applied and `own` is what is here. */
   withoutSeen(state: State, own: State | null, seen: CausalContext): State;
+  /** The same in a join, where the other side may have forgotten deletes that this part never heard of. Absent: {@link withoutSeen}. */
+  withoutForgotten?(state: State, other: Joining<State>, losses: Loss<State>[]): State;
+  /** See `isOrphan`. Absent: no write builds on another one. */
+  isOrphan?(write: Write, receiver: Receiver<State>): boolean;
+  /** True if the state tells by itself what became of that write. */
+  knows(state: State, write: Dot): boolean;
+  /** True if `seen` has all writes that the state comes of. */
+  isSeen(state: State, seen: CausalContext): boolean;
   encode(w: ByteWriter, state: State): void;
   decode(r: ByteReader): State;
 

@@ -17,7 +17,7 @@ import {
 import { compareDots, dotToText, type Dot } from '../dot.ts';
 import { decodeLifetime, deleted, encodeLifetime, latestStamp, mergeLifetimes, written } from '../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../limits.ts';
-import { mixStore, storeDots, storeWithoutSeen, type StoreState } from '../observed-remove.ts';
+import { isStoreSeen, mixStore, storeDots, storeKnows, storeWithoutSeen, type StoreState } from '../observed-remove.ts';
 import { stampZero, type Stamp } from '../stamp.ts';
 import type { Loss, Receiver, TypeDescription } from '../type.ts';
 
@@ -109,10 +109,12 @@ export const document: TypeDescription<
   compact: (state, seen) => ({ ...state, writes: compactStore(state.writes, seen) }),
   digest: mixStore,
   dots: storeDots,
-  withoutSeen(state, own, seen) {
-    const writes = storeWithoutSeen(state.writes, own?.writes ?? null, seen);
-    return arriving(writes === state.writes ? state : { ...state, writes }, { state: own, applied: seen }, []);
-  },
+  withoutSeen: (state, own, seen) => arriving(withoutSeenChunks(state, own, seen), { state: own, applied: seen }, []),
+  withoutForgotten: (state, other, losses) =>
+    withoutEnded(withoutSeenChunks(state, other.state, other.applied), forgottenIn(other), losses),
+  isOrphan: ({ chunk }, receiver) => chunk.generations.some(forgottenIn(receiver)),
+  knows: storeKnows,
+  isSeen: isStoreSeen,
   encode(w, state) {
     encodeLifetime(w, state);
     encodeStore(w, state.writes, chunkCodec);
@@ -297,6 +299,19 @@ function lossOf({ dot, payload }: DotEntry<DocumentChunk>, stamp: Stamp, winnerS
   return { reason: 'documentDeleted', loser, stamp, winnerStamp };
 }
 
+function withoutSeenChunks(part: DocumentState, own: DocumentState | null, seen: CausalContext): DocumentState {
+  const writes = storeWithoutSeen(part.writes, own?.writes ?? null, seen);
+  return writes === part.writes ? part : { ...part, writes };
+}
+
+/** As in {@link arriving}; but a document that is made anew has a context that is rounded up over the generation before it. */
+function forgottenIn({ state, applied }: Receiver<DocumentState>): (generation: Dot) => boolean {
+  const living = CausalContext.of(state === null ? [] : generationsOf(state));
+  const isKnown = (dot: Dot): boolean =>
+    state !== null && !state.endedGenerations.isEmpty && state.writes.context.has(dot);
+  return (dot) => applied.has(dot) && !living.has(dot) && !isKnown(dot);
+}
+
 /**
  * `part` as it arrives where the dots in `applied` have been and `state` is what is left of the document: a generation of which
  * the first chunk was here, and `state` does not know it, was ended by a delete that is forgotten, or that came with the state of
@@ -311,6 +326,14 @@ function arriving(
   const living = CausalContext.of(state === null ? [] : generationsOf(state));
   const isEnded = (dot: Dot): boolean =>
     applied.has(dot) && !living.has(dot) && state?.writes.context.has(dot) !== true;
+  return withoutEnded(part, isEnded, losses);
+}
+
+function withoutEnded(
+  part: DocumentState,
+  isEnded: (generation: Dot) => boolean,
+  losses: Loss<DocumentState>[],
+): DocumentState {
   const gone = sortedEntries(part.writes).filter(({ payload }) => payload.generations.some(isEnded));
   if (gone.length === 0) return part;
   const stamp = latestStamp(part);

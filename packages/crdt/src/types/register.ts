@@ -64,6 +64,8 @@ export const register: TypeDescription<
   dots: ({ dot }) => [dot],
   // Stamps decide on it.
   withoutSeen: (state) => state,
+  knows: ({ dot, replaces }, write) => equalDots(dot, write) || (replaces !== null && equalDots(replaces, write)),
+  isSeen: ({ dot }, seen) => seen.has(dot),
   encode(w, state) {
     encodeStamp(w, state.stamp);
     encodeDot(w, state.dot);

@@ -31,6 +31,7 @@ import {
   decodeLifetime,
   deleted,
   encodeLifetime,
+  latestStamp,
   mergeLifetimes,
   mixLifetime,
   outlivesDelete,
@@ -40,8 +41,9 @@ import {
 import { checkLimit, type ValueLimits } from '../../limits.ts';
 import { addNumber, mixBig } from '../../mixing.ts';
 import type { Stamp } from '../../stamp.ts';
-import type { Receiver, TypeDescription } from '../../type.ts';
+import type { Joining, Loss, Receiver, TypeDescription } from '../../type.ts';
 import { readSigned, writeSigned } from '../../wide-integers.ts';
+import { withoutForgottenOf } from './forgotten.ts';
 
 /**
  * One replica's increments, by generation. A generation is named after the sequence of the increment that begins it, and its
@@ -111,6 +113,9 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
   digest: mix,
   dots,
   withoutSeen,
+  withoutForgotten,
+  knows: (state, write) => generationHolding(state, write) !== null,
+  isSeen: (state, seen) => dots(state).every((dot) => seen.has(dot)),
   encode: encodeState,
   decode: decodeState,
 
@@ -364,20 +369,56 @@ function mix(state: CounterState): void {
   }
 }
 
-function withoutSeen(counterState: CounterState, own: CounterState | null, seen: CausalContext): CounterState {
+function withoutSeen(state: CounterState, own: CounterState | null, seen: CausalContext): CounterState {
+  return withGenerations(state, (generation, replica, name) =>
+    own?.entries.get(replica)?.generations.has(name) === true
+      ? generation
+      : resetSeen(generation, { replica, name, seen }),
+  );
+}
+
+/**
+ * Of a sum that is deleted in part, and nobody knows in which, the replica that takes it decides: all of it is reset, and the counter as it
+ * came is a loss. The replica that has it waits for that word.
+ */
+function withoutForgotten(
+  state: CounterState,
+  other: Joining<CounterState>,
+  losses: Loss<CounterState>[],
+): CounterState {
+  let isLost = false;
+  const left = withGenerations(state, (generation, replica, name) => {
+    const entry = other.state?.entries.get(replica);
+    if (name < (entry?.endedBelow ?? 0)) return generation;
+    const known = entry?.generations.get(name);
+    const exact = withoutForgottenOf(generation, { replica, name, known, seen: other.applied });
+    if (exact !== null) return exact;
+    if (!other.takes) return generation;
+    isLost = true;
+    return { ...generation, reset: union(generation.reset, { ...noIncrements, prefix: generation.seen.prefix }) };
+  });
+  const stamp = latestStamp(state);
+  if (isLost) losses.push({ reason: 'laterStamp', loser: state, stamp, winnerStamp: stamp });
+  return left;
+}
+
+/** The same state where no generation changes. */
+function withGenerations(
+  state: CounterState,
+  change: (generation: Generation, replica: ReplicaId, name: number) => Generation,
+): CounterState {
   let isSame = true;
   const entries = new Map<ReplicaId, CounterEntry>();
-  for (const [replica, entry] of counterState.entries) {
+  for (const [replica, entry] of state.entries) {
     const generations = new Map<number, Generation>();
     for (const [name, generation] of entry.generations) {
-      const isKnown = own?.entries.get(replica)?.generations.has(name) === true;
-      const left = isKnown ? generation : resetSeen(generation, { replica, name, seen });
+      const left = change(generation, replica, name);
       isSame &&= left === generation;
       generations.set(name, left);
     }
     entries.set(replica, { ...entry, generations });
   }
-  return isSame ? counterState : { ...counterState, entries };
+  return isSame ? state : { ...state, entries };
 }
 
 /** Of a sum nobody knows the parts, so one of which only a part was here stays. */
