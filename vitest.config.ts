@@ -7,7 +7,7 @@ const shared = {
 
 const common = { retry: 0, setupFiles: ['./test/setup/no-stray-output.ts'] };
 
-/** Real processes and disks: one file at a time, after all others, with time to start and stop them. */
+/** Real processes and disks: one file at a time, after the unit tests, with time to start and stop them. */
 const processes = {
   ...common,
   fileParallelism: false,
@@ -15,6 +15,11 @@ const processes = {
   testTimeout: 60_000,
   hookTimeout: 60_000,
 };
+
+/** Those that mostly wait, promise no times, and take whichever ports are free. */
+const patient = ['link-nats', 'storage', 'simulator', 'versions', 'chart'].map(
+  (name) => `test/integration/${name}/**/*.test.ts`,
+);
 
 /** Tests run on the sources: the private export condition `skerry:source` points every package at its `src`. */
 export default defineConfig({
@@ -34,7 +39,18 @@ export default defineConfig({
       },
       {
         ...shared,
-        test: { ...processes, name: 'integration', include: ['test/integration/**/*.test.ts'] },
+        test: { ...processes, name: 'integration', include: ['test/integration/**/*.test.ts'], exclude: patient },
+      },
+      {
+        ...shared,
+        test: {
+          ...processes,
+          name: 'patient',
+          fileParallelism: true,
+          maxWorkers: 3,
+          sequence: { groupOrder: 2 },
+          include: patient,
+        },
       },
     ],
   },

@@ -12,7 +12,7 @@ export function testSteps(vitestArgs) {
   return [
     ...staticSteps(),
     ['system tools', installSystemTools],
-    ['tests', () => vitest(['unit', 'integration'], vitestArgs)],
+    ['tests', () => vitest(['unit', 'integration', 'patient'], vitestArgs)],
   ];
 }
 
