@@ -20,7 +20,7 @@ export const lostRegion: Scenario = {
         {
           hurts: hurtsOf(cluster),
           afterwards: (prefix) => allRegionsProblems(cluster, prefix),
-          wanted: ['back from a backup', 'evicted and seeded anew'],
+          wanted: ['back from a backup', 'evicted and back'],
         },
         { ...context, fullTrials: trials },
       ),
@@ -54,11 +54,9 @@ function hurtsOf(cluster: Cluster): Hurt[] {
         await leader.order('/admin/regions', { evict: away.name });
         return async () => {
           for (const node of away.nodes) node.start();
-          await until('the region to be seeded anew', () => cluster.isLevel().catch(() => false), 5_000).catch(
-            () => {},
-          );
+          await until('the region to be back', () => cluster.isLevel().catch(() => false), 5_000).catch(() => {});
           await cluster.joined();
-          sometimes('evicted and seeded anew');
+          sometimes('evicted and back');
         };
       },
     },

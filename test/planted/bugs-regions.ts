@@ -1,4 +1,6 @@
-import { simulator, type PlantedBug } from './lib/bug.ts';
+import { simulator, tests, type PlantedBug } from './lib/bug.ts';
+
+const returns = tests('packages/replica/src/scenes/regions/returns.test.ts');
 
 /** Bugs of merging, and of what regions tell each other. */
 export const regionBugs: readonly PlantedBug[] = [
@@ -46,16 +48,100 @@ export const regionBugs: readonly PlantedBug[] = [
     bench: simulator,
   },
   {
-    name: 'grave-left-out',
-    what: 'A delete that is forgotten while a region is out leaves nothing: what that region offers is taken for the later one.',
+    name: 'join-ignores-names',
+    what: 'A join keeps a value that the other region has seen go.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions.ts',
-        find: 'if (isAnyOut) graves.add(key, value);',
-        replace: 'if (isAnyOut && key === null) graves.add(key, value);',
+        file: 'packages/crdt/src/join.ts',
+        find: 'return isGone(part, side, other) ? [] : [part];',
+        replace: 'return isGone(part, side, other) ? [part] : [part];',
       },
     ],
-    bench: simulator,
+    bench: returns,
+  },
+  {
+    name: 'join-drops-the-unseen',
+    what: 'A join drops an old value that the other region lacks, though that has never seen it.',
+    edits: [
+      {
+        file: 'packages/crdt/src/join.ts',
+        find: ' || !other.seen.has(register.dot)',
+        replace: ' || other.seen.isEmpty',
+      },
+    ],
+    bench: returns,
+  },
+  {
+    name: 'join-skips-what-they-lack',
+    what: 'A join does not look at the keys that the other region has no record of.',
+    edits: [
+      {
+        file: 'packages/replica/src/regions/exchange.ts',
+        find: 'own.keys.filter((key) => !theirs.has(key));',
+        replace: 'own.keys.filter((key) => !theirs.has(key) && key === after);',
+      },
+    ],
+    bench: tests('packages/replica/src/scenes/regions/repair.test.ts'),
+  },
+  {
+    name: 'join-lets-entries-pass',
+    what: 'Entries are applied while a state is taken that has them, and has deleted what they write.',
+    edits: [
+      {
+        file: 'packages/replica/src/regions/intake.ts',
+        find: 'if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;',
+        replace: '',
+      },
+    ],
+    bench: returns,
+  },
+  {
+    name: 'sum-comes-back-whole',
+    what: 'A sum of which a part is deleted and forgotten is taken as it is.',
+    edits: [
+      {
+        file: 'packages/crdt/src/types/counter/counter.ts',
+        find: 'if (exact !== null) return exact;',
+        replace: 'if (exact !== null || other.takes) return exact ?? generation;',
+      },
+    ],
+    bench: returns,
+  },
+  {
+    name: 'late-frame-brings-a-region-back',
+    what: 'A region is on the list again by what it said after an earlier eviction.',
+    edits: [
+      {
+        file: 'packages/replica/src/regions/returns.ts',
+        find: 'if (!evicted || !equalStamps(evictedAt, changedAt) ||',
+        replace: 'if (!evicted ||',
+      },
+    ],
+    bench: returns,
+  },
+  {
+    name: 'backup-keeps-its-log',
+    what: 'A region that is put back to a backup goes on with its log.',
+    edits: [
+      {
+        file: 'packages/replica/src/regions/returns.ts',
+        find: 'if (this.#shown !== null) this.ended(origin);',
+        replace: 'if (this.#shown === -1) this.ended(origin);',
+      },
+    ],
+    bench: tests('packages/replica/src/scenes/regions/restored.test.ts'),
+  },
+  {
+    name: 're-seeding-differs',
+    what: 'What a leader of an earlier build asks for comes to another state here than there.',
+    edits: [
+      {
+        file: 'packages/replica/src/state/earlier-rule.ts',
+        find: 'header.context = context.clone();',
+        replace: 'header.context.merge(context.minus(context));',
+      },
+    ],
+    bench: tests('packages/replica/src/state/earlier-rule.test.ts'),
   },
   {
     name: 'set-forgets-its-context',

@@ -140,7 +140,7 @@ export type ControlOperation =
   | { readonly kind: 'splitPartitions'; readonly count: number }
   | { readonly kind: 'regions' }
   | { readonly kind: 'addRegion'; readonly region: RegionId; readonly urls: readonly string[] }
-  /** What it has not sent is offered to the merge when it comes back; then it is re-seeded. */
+  /** Nothing is kept for it, and nothing waits for it. If it lives, it comes back by itself. */
   | { readonly kind: 'evictRegion'; readonly region: RegionId };
 
 export interface MemberSpec {

@@ -36,7 +36,7 @@ export {
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export { Replica } from './replica.ts';
 export { isOfKey, positionsOfKey } from './state/seen-in.ts';
-export { hasSplit, storedFacts, type StoredFacts } from './stored-facts.ts';
+export { closedWayBack, storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
   storedEntries,

@@ -5,7 +5,7 @@ import type { StorageReader } from './ports/storage.ts';
 import { isPlacedElsewhere } from './state/placement.ts';
 import { decodeHeader, type StateHeader } from './state/header.ts';
 import { storedRoots } from './turn/slices.ts';
-import { splitFeature } from './state/features.ts';
+import { namesFeature, splitFeature } from './state/features.ts';
 
 /** What the records of a replica say of how it was set up. */
 export interface StoredFacts {
@@ -45,11 +45,13 @@ export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredF
   };
 }
 
-/** True if builds that cannot split would fail on these records. */
-export function hasSplit(storage: StorageReader): boolean {
+/** What these records have that builds of format 7 would fail on; null: neither. */
+export function closedWayBack(storage: StorageReader): 'split' | 'names' | null {
   for (let partition = 0; ; partition++) {
     const header = headerOf(storage, partition);
-    if (header === null || header.features.has(splitFeature)) return header !== null;
+    if (header === null) return null;
+    if (header.features.has(splitFeature)) return 'split';
+    if (header.features.has(namesFeature)) return 'names';
   }
 }
 

@@ -52,7 +52,7 @@ export class LinkedRegions {
   }
 
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
-    // Those that were evicted too: when they come back they must be told so, or they are never seeded anew.
+    // Those that were evicted too: one that lives must hear of that, and say so.
     const others = entries.filter(({ self }) => !self);
     this.#known = others.map(({ region }) => region);
     const isStranded = entries.some(({ stranded }) => stranded === true);

@@ -15,12 +15,8 @@ import type { Committed } from './observer.ts';
 import type { RunViolation } from './violation.ts';
 import type { World } from './world.ts';
 
-/** I7, I8 in the region where a write was made; what that had sent before it was re-seeded comes back to it. */
-export function judgeCommitted(
-  journal: Journal,
-  { observer: { committed }, index }: World,
-  { isReseeded }: { isReseeded: boolean },
-): RunViolation[] {
+/** I7, I8 in the region where a write was made. */
+export function judgeCommitted(journal: Journal, { observer: { committed }, index }: World): RunViolation[] {
   const written = journal.entries.flatMap((entry) => {
     const value = entry.region === index ? writtenBy(entry) : null;
     return value === null ? [] : [{ entry, key: entry.input.key, value }];
@@ -32,7 +28,7 @@ export function judgeCommitted(
     version: receipt?.state === 'promoted' ? receipt.version : null,
   }));
   const applied = written.filter(({ entry }) => isApplied(entry));
-  return [...checkCommittedOnce(writes, committed, { mayRepeat: isReseeded }), ...checkCommitted(applied, committed)];
+  return [...checkCommittedOnce(writes, committed), ...checkCommitted(applied, committed)];
 }
 
 /** I12: an acknowledged quorum-less write that did not become the value is in the conflict ledger. */

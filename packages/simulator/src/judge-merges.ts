@@ -57,8 +57,9 @@ export function checkMerges(
     }
     // A full multi-value register drops the oldest siblings, into the ledger.
     const isFull = conflicts.some((conflict) => conflict.key === key && conflict.reason === 'siblingLimit');
-    // A region that was re-seeded could not offer all that it had written: the ledger has its value as it was.
-    if (conflicts.some((conflict) => conflict.key === key && conflict.reason === 'overwrote')) continue;
+    // A sum of which a part was deleted and forgotten: the ledger has the counter as it was.
+    if (type === 'counter' && conflicts.some((conflict) => conflict.key === key && conflict.reason === 'overwrote'))
+      continue;
     for (const problem of judgeKey(
       { type, before: null, writes: mine, isolations: [] },
       shownOf(shownBy[0]?.shown.get(key)?.view),

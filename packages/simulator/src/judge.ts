@@ -1,4 +1,3 @@
-import type { RegionId } from '@skerry/base';
 import {
   checkAppliedOnce,
   checkConsistentWrites,
@@ -27,6 +26,7 @@ import { storedCopies, storedLedger } from './placement.ts';
 import type { System } from './system.ts';
 import type { RunViolation } from './violation.ts';
 import type { World } from './world.ts';
+import { fallenIn, judgeGone, judgeLogs, withoutFallen, withoutVersionsOf } from './judge-forgotten.ts';
 
 export interface Verdict {
   readonly violations: readonly RunViolation[];
@@ -43,19 +43,23 @@ export function judge(system: System, journal: Journal): Verdict {
   const conflicts = worlds.flatMap(conflictsOf);
   if (conflicts.some(({ reason }) => reason === 'rejected')) system.sometimes.saw('rejected');
   const node = ({ label }: Entry): string | undefined => dataFolderOf(label);
+  const fallen = fallenIn(system);
   for (const world of worlds) {
     const process = (entry: Entry): string | null => (entry.region === world.index ? entry.process : null);
-    const linearizable = checkLinearizable(historyIn(world, journal, system.evicted), { stepsMax });
+    const linearizable = checkLinearizable(historyIn(world, journal, system), { stepsMax });
     if (linearizable === 'unknown') unknown.push(worlds.length === 1 ? 'I3' : `I3 in ${world.region}`);
     else violations.push(...linearizable);
-    if (!system.evicted.has(world.region))
-      violations.push(...checkDeletedByTime(factsOf(journal.history(process, node))));
-    violations.push(...judgeCommitted(journal, world, { isReseeded: system.evicted.has(world.region) }));
+    violations.push(
+      ...checkDeletedByTime(factsOf(journal.history(process, node))),
+      ...judgeCommitted(journal, world),
+      ...judgeLogs(world),
+      ...judgeGone(world, (key) => !isTyped(key)),
+    );
   }
 
   const regions = new Map(worlds.map(({ region, index }) => [index, region] as const));
   const region = (entry: Entry): string => regions.get(entry.region) ?? '';
-  const facts = settled(factsOf(journal.history(({ process }) => process, node, { region })), system);
+  const facts = withoutFallen(factsOf(journal.history(({ process }) => process, node, { region })), fallen);
   const lists = worlds.flatMap((world) =>
     world.plan.replication !== undefined
       ? storedCopies(world)
@@ -90,12 +94,11 @@ export function judge(system: System, journal: Journal): Verdict {
     ...checkOutcomes(facts.writes, { sightings, dumps }),
     ...checkConvergence(facts.writes, dumps),
   );
-  if (system.evicted.size === 0)
-    violations.push(
-      ...checkAppliedOnce(
-        committed.map((change): VersionRecord => ({ ...change, observer: `the log at ${change.index}` })),
-      ),
-    );
+  violations.push(
+    ...checkAppliedOnce(
+      committed.map((change): VersionRecord => ({ ...change, observer: `the log at ${change.index}` })),
+    ),
+  );
 
   const isAlone = ({ copies }: Entry): boolean => copies === 1;
   // The other copy of a retried write was promoted: this node took it under a stamp of its own, by which it may lose here until then.
@@ -106,7 +109,7 @@ export function judge(system: System, journal: Journal): Verdict {
   const local = factsOf(
     journal.history((entry) => (isAlone(entry) ? entry.process : null), acknowledgedBy, { region }),
   );
-  violations.push(...checkOwnWrites(withFinalVersions(settled(local, system), journal)));
+  violations.push(...checkOwnWrites(withFinalVersions(withoutFallen(local, fallen), journal)));
   const sessions = factsOf(
     journal.history(
       (entry) => (isAlone(entry) ? sessionAtNode(entry) : null),
@@ -114,7 +117,7 @@ export function judge(system: System, journal: Journal): Verdict {
       { region },
     ),
   );
-  violations.push(...checkSessions(withFinalVersions(settled(sessions, system), journal)));
+  violations.push(...checkSessions(withFinalVersions(withoutFallen(sessions, fallen), journal)));
   if (worlds.length > 1) {
     const isPendingOf = pendingShown(journal, committed);
     const moving = factsOf(
@@ -125,7 +128,7 @@ export function judge(system: System, journal: Journal): Verdict {
         { region },
       ),
     );
-    violations.push(...checkSessions(withFinalVersions(settled(moving, system), journal)));
+    violations.push(...checkSessions(withFinalVersions(withoutFallen(moving, fallen), journal)));
     violations.push(...judgeDiscarded(journal, { worlds, conflicts, dumps }));
   }
 
@@ -136,22 +139,6 @@ export function judge(system: System, journal: Journal): Verdict {
     ...checkMerges(journal, { lists, conflicts }),
   );
   return { violations, unknown };
-}
-
-/**
- * What was written in a region that was evicted may have been taken late, under another stamp, or into a ledger; what was read
- * there may be gone. Only I12 speaks of that.
- */
-function settled(facts: Facts, { evicted }: System): Facts {
-  const isOut = (region: string | undefined): boolean => [...evicted].some((one) => one === region);
-  return {
-    reads: facts.reads.filter(({ region }) => !isOut(region)),
-    writes: facts.writes.map((write) =>
-      isOut(write.region) && write.outcome !== 'noEffect'
-        ? { ...write, outcome: 'undecided', version: undefined, acknowledgedAt: Number.POSITIVE_INFINITY }
-        : write,
-    ),
-  };
 }
 
 /** What a consistent call saw that went by two nodes, the one that answered may not have seen: it is in a session of its own. */
@@ -186,26 +173,14 @@ function pendingShown(journal: Journal, committed: readonly Committed[]): (entry
   };
 }
 
-function withoutVersions({ initial, events }: History): History {
-  return {
-    initial,
-    events: events.map((event) =>
-      event.kind === 'ok' ? { ...event, output: { ...event.output, version: undefined } } : event,
-    ),
-  };
-}
-
-/**
- * What a region's clients called there, and what came from other regions meanwhile. A region that is re-seeded after it was
- * evicted may go back to an earlier version, so versions say nothing there.
- */
-export function historyIn(world: World, journal: Journal, evicted: ReadonlySet<RegionId>): History {
+/** What a region's clients called there, and what came from other regions meanwhile. */
+export function historyIn(world: World, journal: Journal, system: Pick<System, 'worlds' | 'evicted'>): History {
   const history = journal.history(
     (entry) => (entry.region === world.index ? entry.process : null),
     ({ label }) => dataFolderOf(label),
-    { arrivals: arrivalsIn(world, journal, { evictions: evicted.size > 0 }) },
+    { arrivals: arrivalsIn(world, journal, { evictions: system.evicted.size > 0 }) },
   );
-  return evicted.has(world.region) ? withoutVersions(history) : history;
+  return withoutVersionsOf(history, fallenIn(system));
 }
 
 /** What came into a region from others, in its own log: by whom it was written tells the stamp. */
@@ -213,33 +188,23 @@ function arrivalsIn({ index, observer }: World, journal: Journal, { evictions }:
   const keys = new Set(journal.entries.map(({ input }) => input.key));
   const seen = new Set<string>();
   const last = new Map<string, { readonly version: string; readonly isNull: boolean; readonly highest: string }>();
-  // What an evicted region offers is a late write elsewhere: it may get another stamp, and comes back with that.
-  const values = new Set<string>();
-  const isMadeAnew = ({ key, value }: Committed): boolean => {
-    const name = `${key}=${value}`;
-    if (value === null || !evictions || values.has(name)) return value !== null && evictions;
-    values.add(name);
-    return false;
-  };
   const passing = passingIn(observer.committed, journal, index);
   return observer.committed.flatMap((change): Arrival[] => {
     if (passing.has(change)) return [];
     const { key, version, value, home } = change;
     const before = last.get(key);
     const isNull = value === null;
-    // A tombstone that was taken over once more changes nothing. A value that re-seeding took away goes under its own version.
+    // A tombstone that was taken over once more changes nothing.
     if (before?.version === version && before.isNull === isNull) return [];
     const highest = before === undefined || version > before.highest ? version : before.highest;
     last.set(key, { version, isNull, highest });
-    // Its own once more: a region that was re-seeded gets back what it had sent.
     const name = `${key} ${version}`;
-    const isOwn = home === index && !seen.has(name) && !isMadeAnew(change);
+    const isOwn = home === index && !seen.has(name);
     seen.add(name);
     if (isOwn || !keys.has(key)) return [];
-    // A delete of an evicted region that comes late, to where a later tombstone was collected: nothing was there, nor is. Several
-    // such may come, each later than the one before.
-    const isOverNothing = evictions && isNull && before?.isNull === true && version < before.highest;
-    return [isOverNothing ? { ...change, version: undefined } : change];
+    // A value whose delete is forgotten goes under its own version; and a delete of an evicted region may come where a later one is.
+    const isUnordered = evictions && isNull && before !== undefined && version <= before.highest;
+    return [isUnordered ? { ...change, version: undefined } : change];
   });
 }
 

@@ -145,25 +145,22 @@ export class LinkFaults {
     });
   }
 
-  /** It comes back by itself, when it can: it is told, offers what it had not sent, and takes the others' state. */
+  /** It comes back by itself, when it can: it hears that it is out, and says that it lives. */
   #awaitReturn(): void {
     this.#system.queue.after(100, () => {
       if (!this.#isAtPeace()) return this.#awaitReturn();
       this.#evicting = false;
-      this.#saw('region re-seeded');
+      this.#saw('evicted region back');
     });
   }
 
-  /** No node takes any region for evicted, and none is being re-seeded. */
+  /** No node takes any region for evicted. */
   #isAtPeace(): boolean {
     return this.#system.machines.every(
       ({ replica }) =>
         replica !== null &&
         replica.regions().every(({ state }) => state !== 'evicted') &&
-        replica.partitionsForTests.every(
-          ({ state: { header, regions } }) =>
-            header.reseeding === null && regions.active().length === header.regions.size,
-        ),
+        replica.partitionsForTests.every(({ state }) => state.regions.out().length === 0),
     );
   }
 

@@ -167,9 +167,10 @@ async function shrinkOne(seed: number, settings: Settings, host: Host): Promise<
 /** The smallest part of what the clients saw that is no linearizable history, as a timeline. */
 async function drawHistory(regression: Regression, name: string, host: Host): Promise<void> {
   await replay(regression, {
-    inspect: ({ worlds, evicted }, journal) => {
+    inspect: (system, journal) => {
+      const { worlds } = system;
       const verdict = worlds
-        .map((world) => judgeHistory(historyIn(world, journal, evicted)))
+        .map((world) => judgeHistory(historyIn(world, journal, system)))
         .find((one) => one.verdict === 'violated');
       if (verdict?.verdict !== 'violated') return;
       host.print(verdict.counterexample.text);

@@ -175,16 +175,14 @@ export class Observer {
     const { generation, generations } = this.#hashOf(machine, partition);
     const stored = generations[generation as 0 | 1];
     if (stored.header === null) return;
-    const { applied, positions, reseededFor, modulus } = stored.header;
+    const { applied, positions, modulus } = stored.header;
     const { sum, records } = modulus === 0 ? stored : ownPart(stored, partition, modulus);
     // At the entry that splits it, a partition is first the whole and then a half.
     this.#judge(
       this.#states.holds({ partition: partition + 1_000 * modulus, applied, node: machine.label, sum, records }),
     );
     if (this.#plan.others.length > 0)
-      this.#judge(
-        this.#regionLogs.positions({ node: folderOf(machine), partition, generation }, positions, reseededFor),
-      );
+      this.#judge(this.#regionLogs.positions({ node: folderOf(machine), partition, generation }, positions));
   }
 
   #regionLog(place: LogPlace, key: string, value: Uint8Array): void {

@@ -61,7 +61,7 @@ export const sometimesNames = [
   'region crashed',
   'region evicted',
   'region evicted while another one was',
-  'region re-seeded',
+  'evicted region back',
   'log of the link replayed',
   'log of the link purged',
   'log of the link lied',

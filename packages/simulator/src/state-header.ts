@@ -1,5 +1,5 @@
 import { ByteReader } from '@skerry/base';
-import { CausalContext, decodeStamp, stampToText } from '@skerry/crdt';
+import { CausalContext, decodeStamp } from '@skerry/crdt';
 import type { LogPosition } from '@skerry/checkers';
 import { decodeConfigState } from '@skerry/raft';
 
@@ -10,8 +10,6 @@ export interface HeaderFacts {
   readonly common: Uint8Array;
   /** How far each origin's log was applied, and from where on it is kept. */
   readonly positions: readonly LogPosition[];
-  /** Changes with each re-seeding. */
-  readonly reseededFor: string;
   /** The partition has the keys whose hash, modulo this, is its number; 0: it never began to split. */
   readonly modulus: number;
 }
@@ -67,7 +65,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
     reader.varint();
     decodeStamp(reader);
   }
-  const reseededFor = stampToText(decodeStamp(reader));
+  decodeStamp(reader);
   skipTakenAway(reader);
   reader.varint();
   decodeStamp(reader);
@@ -79,7 +77,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
   const common = new Uint8Array(before + bytes.length - after);
   common.set(bytes.subarray(0, before));
   common.set(bytes.subarray(after), before);
-  return { applied, common, positions, reseededFor, modulus };
+  return { applied, common, positions, modulus };
 }
 
 /** A region: where it is, its nodes, whether it was evicted, and what it reported last. */

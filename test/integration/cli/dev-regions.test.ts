@@ -86,7 +86,7 @@ describe('skerry dev with several regions', { timeout: 180_000 }, () => {
     await untilRead(dev, 1, 'a', 'meanwhile');
   });
 
-  test('lists how far the regions are apart, as seen from each, lets one go that is away, with its locks, and has it back re-seeded', async () => {
+  test('lists how far the regions are apart, as seen from each, lets one go that is away, with its locks, and has it back', async () => {
     const dev = await startCluster('--nodes', '1,1,1');
     await at(dev, 1, 'kv', 'set', 'a', 'one');
     await untilRead(dev, 3, 'a', 'one');

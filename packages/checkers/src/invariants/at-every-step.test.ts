@@ -124,26 +124,26 @@ describe('I10', () => {
   it('holds when nodes of all regions apply the same entries one after the other', () => {
     const logs = new RegionLogChecker();
     expect(logs.stored(of('n1'), { origin, first: 1, hashes: [1, 2] })).toBeNull();
-    expect(logs.positions(of('n1'), [{ origin, first: 1, applied: 2 }], '')).toBeNull();
+    expect(logs.positions(of('n1'), [{ origin, first: 1, applied: 2 }])).toBeNull();
     expect(logs.stored(of('r2-n1'), { origin, first: 1, hashes: [1] })).toBeNull();
     expect(logs.stored(of('r2-n1'), { origin, first: 2, hashes: [2] })).toBeNull();
-    expect(logs.positions(of('r2-n1'), [{ origin, first: 1, applied: 2 }], '')).toBeNull();
+    expect(logs.positions(of('r2-n1'), [{ origin, first: 1, applied: 2 }])).toBeNull();
   });
 
   it('lets a state exchange step over entries, and a snapshot begin where the log was cut', () => {
     const logs = new RegionLogChecker();
-    expect(logs.positions(of('n1'), [{ origin, first: 41, applied: 40 }], '')).toBeNull();
+    expect(logs.positions(of('n1'), [{ origin, first: 41, applied: 40 }])).toBeNull();
     logs.stored(of('n1'), { origin, first: 41, hashes: [41] });
-    expect(logs.positions(of('n1'), [{ origin, first: 41, applied: 41 }], '')).toBeNull();
+    expect(logs.positions(of('n1'), [{ origin, first: 41, applied: 41 }])).toBeNull();
     logs.stored(of('n2', 1), { origin, first: 41, hashes: [41] });
-    expect(logs.positions(of('n2', 1), [{ origin, first: 41, applied: 41 }], '')).toBeNull();
+    expect(logs.positions(of('n2', 1), [{ origin, first: 41, applied: 41 }])).toBeNull();
   });
 
   it('is violated by a gap', () => {
     const logs = new RegionLogChecker();
     logs.stored(of('n1'), { origin, first: 1, hashes: [1] });
     logs.stored(of('n1'), { origin, first: 3, hashes: [3] });
-    expect(logs.positions(of('n1'), [{ origin, first: 1, applied: 3 }], '')).toEqual({
+    expect(logs.positions(of('n1'), [{ origin, first: 1, applied: 3 }])).toEqual({
       invariant: 'I10',
       message: 'of the log of 77, partition 0, n1 has applied 3 entries, but 2 never came',
     });
@@ -157,17 +157,12 @@ describe('I10', () => {
     );
   });
 
-  it('is violated by a position that falls, unless the region was re-seeded', () => {
+  it('is violated by a position that falls', () => {
     const logs = new RegionLogChecker();
     logs.stored(of('n1'), { origin, first: 1, hashes: [1, 2, 3] });
-    logs.positions(of('n1'), [{ origin, first: 1, applied: 3 }], '');
-    expect(logs.positions(of('n1'), [{ origin, first: 3, applied: 2 }], '')?.message).toBe(
+    logs.positions(of('n1'), [{ origin, first: 1, applied: 3 }]);
+    expect(logs.positions(of('n1'), [{ origin, first: 3, applied: 2 }])?.message).toBe(
       'of the log of 77, partition 0, n1 had applied 3 entries, and now 2',
     );
-    const others = new RegionLogChecker();
-    others.stored(of('n1'), { origin, first: 1, hashes: [1, 2, 3] });
-    others.positions(of('n1'), [{ origin, first: 1, applied: 3 }], '');
-    expect(others.positions(of('n1'), [{ origin, first: 2, applied: 1 }], 'once')).toBeNull();
-    expect(others.positions(of('n1'), [{ origin, first: 2, applied: 2 }], 'once')?.message).toContain('2 never came');
   });
 });

@@ -30,12 +30,11 @@ interface Known {
  *
  * - the entry of one number is the same everywhere, so that order and gaps cannot hide behind another numbering;
  * - a position moves over entries that the node has, or over what a state exchange brought, and over nothing else;
- * - a position falls only where the region was re-seeded.
+ * - a position never falls.
  */
 export class RegionLogChecker {
   readonly #entries: Map<string, { readonly hash: number; readonly node: string }> = new Map();
   readonly #known: Map<string, Map<number, Known>> = new Map();
-  readonly #reseededFor: Map<string, string> = new Map();
 
   /** `hashes`: of the entries from `first` on, which the node now has. */
   stored(
@@ -57,19 +56,13 @@ export class RegionLogChecker {
     return null;
   }
 
-  /** `reseededFor` changes with each re-seeding. */
-  positions(place: LogPlace, positions: readonly LogPosition[], reseededFor: string): Violation | null {
-    const name = nameOf(place);
-    const isReseeded = this.#reseededFor.get(name) !== reseededFor;
-    this.#reseededFor.set(name, reseededFor);
-    // Logs that the new state does not name start over.
-    if (isReseeded) this.#forgetOthers(name, positions);
+  positions(place: LogPlace, positions: readonly LogPosition[]): Violation | null {
     for (const { origin, applied, first } of positions) {
       const known = this.#of(place, origin);
       const log = `of the log of ${origin}, partition ${place.partition}, ${place.node}`;
-      if (applied < known.applied && !isReseeded)
+      if (applied < known.applied)
         return { invariant: 'I10', message: `${log} had applied ${known.applied} entries, and now ${applied}` };
-      let upTo = isReseeded && applied < known.upTo ? first - 1 : Math.max(known.upTo, first - 1);
+      let upTo = Math.max(known.upTo, first - 1);
       known.ahead.sort((a, b) => a.first - b.first);
       for (const { first: from, last } of known.ahead) if (from <= upTo + 1) upTo = Math.max(upTo, last);
       if (upTo < applied)
@@ -79,12 +72,6 @@ export class RegionLogChecker {
       known.applied = applied;
     }
     return null;
-  }
-
-  #forgetOthers(name: string, positions: readonly LogPosition[]): void {
-    const logs = this.#known.get(name);
-    for (const origin of [...(logs?.keys() ?? [])])
-      if (positions.every((position) => position.origin !== origin)) logs?.delete(origin);
   }
 
   #of(place: LogPlace, origin: number): Known {

@@ -63,7 +63,6 @@ export interface CommittedChange {
 export function checkCommittedOnce(
   writes: readonly PromotedWrite[],
   committed: readonly CommittedChange[],
-  { mayRepeat = false }: { mayRepeat?: boolean } = {},
 ): Violation[] {
   const changes = new Map<string, CommittedChange[]>();
   for (const change of committed) {
@@ -75,7 +74,7 @@ export function checkCommittedOnce(
   const violations: Violation[] = [];
   for (const { key, value, version } of writes) {
     const found = changes.get(`${key}=${value}`) ?? [];
-    if (found.length > 1 && !mayRepeat) {
+    if (found.length > 1) {
       const places = found.map(({ index }) => index).join(', ');
       violations.push({
         invariant: 'I7',

@@ -28,11 +28,10 @@ describe('I7 in the log', () => {
     ).toEqual([]);
   });
 
-  it('is violated by a write that is there twice, unless its region got it back when it was re-seeded', () => {
+  it('is violated by a write that is there twice', () => {
     const twice = [...committed, { key: 'k', value: 'a', version: '5', index: 8 }];
     const writes = [{ key: 'k', value: 'a', version: '5' }];
     expect(messages(checkCommittedOnce(writes, twice))).toEqual(['I7 k=a was committed 2 times, at 3, 8']);
-    expect(checkCommittedOnce(writes, twice, { mayRepeat: true })).toEqual([]);
   });
 
   it('is violated by a receipt that tells another version', () => {

@@ -1,5 +1,4 @@
 import type { NodeId, PartitionId, RegionId, ReplicaId } from '@skerry/base';
-import { compareStamps, stampAfter, type Stamp } from '@skerry/crdt';
 import type { Asking } from '../turn/asking.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
@@ -13,6 +12,7 @@ import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { partitionOfFrame } from '../regions/link-message.ts';
 import { partitionCountMax, rankOf, shown, sliceOf } from '../state/slice.ts';
+import { compareStamps } from '@skerry/crdt';
 
 type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;
 
@@ -52,7 +52,7 @@ export class RegionDirectory {
 
   /** A partition that this node has from now on. */
   adopt({ links }: Partition): void {
-    links.setDirectory({ records: () => this.#records(), evict: (region, at) => this.#evict(region, at) });
+    links.setDirectory(() => this.#records());
     links.setNodes(this.#nodes);
   }
 
@@ -272,9 +272,9 @@ export class RegionDirectory {
     const before = this.#records().get(command.region)?.changedAt;
     const isDone = (): boolean => {
       const record = this.#records().get(command.region);
-      // One that is out already is evicted once more if it began to take the state: so ends the waiting for it.
-      const isOut = command.evicted && this.#here.every(({ state }) => !state.regions.isSeeding(command.region));
-      return record !== undefined && record.evicted === command.evicted && (record.changedAt !== before || isOut);
+      return (
+        record?.evicted === command.evicted && (before === undefined || compareStamps(record.changedAt, before) > 0)
+      );
     };
     const step = (): void => {
       if (!asking.isOpen()) return;
@@ -294,21 +294,6 @@ export class RegionDirectory {
     if (partition.isLeader) return partition.proposals.proposeOwn(command);
     const commands = [commandBytes(command)];
     this.#turn.send(partition.leader as NodeId, { kind: 'forward', partition: partition.id, number: 0, commands });
-  }
-
-  /**
-   * The leader of a partition asks for this, perhaps again. Its clock may be far ahead of partition 0's: if it evicted a region
-   * alone, by a stamp of its own, it would take no later word of partition 0. So all partitions evict, and partition 0's clock goes
-   * on from that stamp.
-   */
-  #evict(region: RegionId, at: Stamp): void {
-    const known = this.#records().get(region);
-    if (known === undefined) return;
-    const isLater = compareStamps(at, known.changedAt) > 0;
-    // It has not come round to all partitions yet.
-    if (!isLater && known.evicted) return;
-    const changedAt = isLater ? at : stampAfter(known.changedAt, 0, at.replica);
-    this.#proposeOnce({ kind: 'regionSet', region, urls: known.urls, nodes: null, evicted: true, changedAt });
   }
 
   #records(): ReadonlyMap<RegionId, RegionRecord> {

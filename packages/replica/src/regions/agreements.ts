@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import { features, featuresLog } from '../state/features.ts';
+import { features, featuresLog, goesByNames } from '../state/features.ts';
 import type { LinkMessage } from './link-message.ts';
 
 /** So often a region tells what it understands. Nodes are upgraded in minutes. */
@@ -16,6 +16,8 @@ export class Agreements {
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** By region: how many features, in their order, all its nodes understand. */
   readonly #told: Map<RegionId, number> = new Map();
+  /** Regions that go by names: they may forget deletes that others never heard of, so these must, too. */
+  readonly #byNames: Set<RegionId> = new Set();
   #toldMs = Number.NEGATIVE_INFINITY;
 
   constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
@@ -37,20 +39,26 @@ export class Agreements {
     return turn.regionKnows(name) && [...this.#others(), ...expected].every(isTold);
   }
 
-  heard(from: RegionId, count: number): void {
+  /** Of that region, or of any. */
+  goesByNames(region?: RegionId): boolean {
+    return region === undefined ? this.#byNames.size > 0 : this.#byNames.has(region);
+  }
+
+  heard(from: RegionId, { from: count, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
     this.#told.set(from, count);
+    if (again) this.#byNames.add(from);
   }
 
   /** Of the leader. */
   tick(): void {
-    const { turn } = this.#partition;
+    const { turn, state } = this.#partition;
     const { monoMs } = turn.now;
     if (monoMs - this.#toldMs < tellEveryMs) return;
     this.#toldMs = monoMs;
     const unknown = features.findIndex((feature) => !turn.regionKnows(feature));
     const count = unknown < 0 ? features.length : unknown;
-    for (const region of this.#others())
-      this.#send(region, { kind: 'pull', origin: featuresLog, from: count, again: false });
+    for (const region of state.header.regions.keys())
+      this.#send(region, { kind: 'pull', origin: featuresLog, from: count, again: goesByNames(state.header) });
   }
 
   #others(): RegionId[] {

@@ -3,7 +3,6 @@ import { encodeValue, isTombstone, valueDigest, type Digest } from '@skerry/crdt
 import type { PartitionCore } from '../group/core.ts';
 import { bucketOf } from '../state/digests.ts';
 import { bytesToDecode, decodeKeyRecord } from '../state/key-record.ts';
-import type { StateMachine } from '../state/state-machine.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/pace.ts';
 
@@ -71,13 +70,15 @@ export class ExchangeAnswers {
       }
       case 'valuesAsk':
         return this.#tellValues(from, message);
+      // Of an earlier build that was put back to a backup.
       case 'gravesAsk':
-        this.#send(from, {
+        return this.#send(from, {
           kind: 'graves',
           exchange,
           positions: state.regions.list(),
           after: message.after,
-          ...readGraves(state, message.after),
+          graves: [],
+          next: null,
         });
     }
   }
@@ -130,20 +131,4 @@ function readKeys(
       return { keys: found, next: key };
   }
   return { keys: found, next: null };
-}
-
-/** A page of the deletes that are forgotten here while a region is out. */
-function readGraves(
-  { values: { graves } }: StateMachine,
-  after: string,
-): Pick<Extract<LinkMessage, { kind: 'graves' }>, 'graves' | 'next'> {
-  const names = graves.names(after, keyCountMax);
-  const found = names.flatMap((key) => {
-    const value = graves.read(key);
-    if (value === null) return [];
-    const writer = new ByteWriter(64);
-    encodeValue(writer, value);
-    return [{ key, value: writer.finish() }];
-  });
-  return { graves: found, next: names.length < keyCountMax ? null : (names.at(-1) ?? null) };
 }

@@ -1,5 +1,4 @@
 import { DecodeError, type RegionId, type ReplicaId } from '@skerry/base';
-import { compareStamps } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes } from '../state/command.ts';
 import { Decoding, keysToDecodeOf } from '../state/decoding.ts';
@@ -9,6 +8,7 @@ import type { Heard } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
+import type { Positions } from '../state/region-record.ts';
 
 /**
  * Entries and bytes of one origin proposed and not applied. All of them may be applied in one turn, which must stay well
@@ -36,6 +36,8 @@ interface Waiting {
 interface Source {
   readonly origin: ReplicaId;
   readonly region: RegionId;
+  /** The link's log is read for it. */
+  isSubscribed: boolean;
   /** Where the entries are pulled from; null: from the link's log, or nowhere yet. */
   from: RegionId | null;
   /** Entries up to here have been received, proposed. */
@@ -66,6 +68,8 @@ export class Intake {
   readonly #heard: Heard;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #sources: Map<ReplicaId, Source> = new Map();
+  /** Entries up to these come with the state of another region. */
+  #heldBack: Positions | null = null;
   #gaps = 0;
   #malformed = 0;
   readonly #batcher: Batcher = new Batcher(batchings.fromRegion);
@@ -106,6 +110,7 @@ export class Intake {
       if (origin === header.origin) continue;
       if (region !== turn.options.region && record === undefined) this.#sources.delete(origin);
       else if (!this.#sources.has(origin)) this.#open(origin, region);
+      else this.#subscribe(origin);
     }
   }
 
@@ -189,6 +194,20 @@ export class Intake {
     );
   }
 
+  /** No entry up to `positions` is proposed from now on; null: all are again. */
+  holdBack(positions: Positions | null): void {
+    this.#heldBack = positions;
+  }
+
+  /** Nothing that is held back is still on its way into the state. */
+  get isAtRest(): boolean {
+    const { regions } = this.#partition.state;
+    return [...this.#sources.values()].every(({ origin, proposed }) => {
+      const applied = regions.received(origin);
+      return applied >= proposed || applied >= (this.#heldBack?.get(origin) ?? 0);
+    });
+  }
+
   /** A region's connection is new, or gone: what was under way on it is lost. */
   regionChanged(region: RegionId): void {
     for (const source of this.#sources.values()) if (source.from === region) source.from = null;
@@ -250,6 +269,7 @@ export class Intake {
     this.#sources.set(origin, {
       origin,
       region,
+      isSubscribed: false,
       from: null,
       received: applied,
       proposed: applied,
@@ -263,13 +283,18 @@ export class Intake {
       pullDue: false,
       gap: null,
     });
-    // Of an ended log, what some region took before its end can be had there; what the link has beyond is taken by nobody.
-    const told = this.#heard.of(region)?.heartbeat;
-    const outSince = state.header.regions.get(region)?.outSince ?? null;
-    const isIn = outSince === null || (told !== undefined && compareStamps(told.reseededFor, outSince) >= 0);
-    const isCurrent = told?.origin === origin && isIn;
-    if (turn.options.linkHasLog && isCurrent)
-      turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: applied + 1 });
+    this.#subscribe(origin);
+  }
+
+  /** Of an ended log, what some region took before its end can be had there; what the link has beyond is taken by nobody. */
+  #subscribe(origin: ReplicaId): void {
+    const { turn, state } = this.#partition;
+    const source = this.#sources.get(origin);
+    if (!turn.options.linkHasLog || source === undefined || source.isSubscribed) return;
+    const { region, received } = source;
+    if (this.#heard.of(region)?.heartbeat.origin !== origin || state.regions.isOut(region)) return;
+    source.isSubscribed = true;
+    turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: received + 1 });
   }
 
   #restartAt(source: Source, applied: number): void {
@@ -318,6 +343,7 @@ export class Intake {
       source.inFlightBytes -= (source.inFlight.shift() as { bytes: number }).bytes;
       source.appliedMs = turn.now.monoMs;
     }
+    if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;
     let at = 0;
     while (
       at < source.waiting.length &&

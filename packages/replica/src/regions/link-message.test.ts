@@ -66,6 +66,8 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
       { key: 'l', value: null },
     ],
   },
+  back: { kind: 'back', evictedAt: stamp(3) },
+  ended: { kind: 'ended', origin: replicaId(11) },
   gravesAsk: { kind: 'gravesAsk', exchange, after: 'k' },
   graves: {
     kind: 'graves',

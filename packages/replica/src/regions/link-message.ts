@@ -79,7 +79,11 @@ export type LinkMessage =
     }
   /** What was pulled is not kept any more; the log begins at `first`. */
   | { readonly kind: 'trimmed'; readonly origin: ReplicaId; readonly first: number }
-  /** The receiver's region was evicted: nothing of this log is taken any more, unless it is offered. */
+  /** The sender lives, and has heard that it was evicted at that time. */
+  | { readonly kind: 'back'; readonly evictedAt: Stamp }
+  /** The receiver told of this log, and is known to have begun another one since. */
+  | { readonly kind: 'ended'; readonly origin: ReplicaId }
+  /** Of builds that re-seed, as are `offer`, `gravesAsk` and `graves`: see `state/earlier-rule.ts`. */
   | {
       readonly kind: 'evicted';
       readonly origin: ReplicaId;
@@ -216,6 +220,8 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   ],
   offer: [11, piece],
   gravesAsk: [12, { exchange, after: text }],
+  back: [14, { evictedAt: stamp }],
+  ended: [15, { origin: replica }],
   graves: [13, { exchange, positions: positionListLayout, after: text, graves: valuesLayout, next }],
 });
 

@@ -5,11 +5,11 @@ import type { LogBatch } from '../ports/link.ts';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
 import type { Command } from '../state/command.ts';
-import { decodeRegionEntry, encodeEntryList } from '../state/region-entry.ts';
+import { encodeEntryList } from '../state/region-entry.ts';
 import { takenPositions } from '../state/region-log.ts';
 import type { RegionRecord, RegionReport } from '../state/region-record.ts';
 import { Agreements } from './agreements.ts';
-import { Evictions } from './evictions.ts';
+import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
 import { Exchange } from './exchange.ts';
 import { featuresLog } from '../state/features.ts';
@@ -27,11 +27,8 @@ const configuredAt: Stamp = { ...stampZero, counter: 1 };
 const publishAheadMax = 8_192;
 const publishBytes = 256 * 1_024;
 
-/** What partition 0 says of the regions, and how it is asked to evict one: of evictions the latest counts, by its stamps alone. */
-export interface Directory {
-  readonly records: () => ReadonlyMap<RegionId, RegionRecord>;
-  readonly evict: (region: RegionId, at: Stamp) => void;
-}
+/** What partition 0 says of the regions: the others follow it. */
+export type Directory = () => ReadonlyMap<RegionId, RegionRecord>;
 
 /** One partition's dealings with its counterparts in the other regions. The leader acts; the others only listen. */
 export class RegionLinks {
@@ -42,15 +39,16 @@ export class RegionLinks {
   readonly #partition: PartitionCore;
   readonly #answers: ExchangeAnswers;
   readonly #outlets: Outlets;
-  readonly #evictions: Evictions;
+  readonly #returns: Returns;
   /** What this node's region says of its nodes; partition 0 only. */
   #nodes: RegionDirectoryEntry['nodes'] = [];
-  #directory: Directory = { records: () => new Map(), evict: () => {} };
+  #directory: Directory = () => new Map();
   /** Reports that wait until this region has applied all that the other one had written, oldest first, at most two. */
   readonly #reports: Map<RegionId, RegionReport[]> = new Map();
   /** How often in a row a region's digest differed at the same positions. */
   readonly #differing: Map<RegionId, number> = new Map();
-  /** Entries of the own log up to here were given to the link, and acknowledged by it. */
+  #publishedLog: ReplicaId | null = null;
+  /** Entries of that log up to here were given to the link, and acknowledged by it. */
   #offered = 0;
   #published = 0;
   #publishedMs = 0;
@@ -59,31 +57,24 @@ export class RegionLinks {
   #reconciledMs = 0;
   #mismatches = 0;
   #malformed = 0;
-  #setBacks = 0;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
     this.intake = new Intake(partition, this.heard, send);
-    this.exchange = new Exchange(partition, send, () => this.#differing.clear());
+    this.exchange = new Exchange(partition, { send, intake: this.intake, onAdopted: () => this.#differing.clear() });
     this.#answers = new ExchangeAnswers(partition, send);
     this.#outlets = new Outlets(partition, send);
     this.agreements = new Agreements(partition, send);
-    this.#evictions = new Evictions(partition, {
-      send,
-      exchange: this.exchange,
-      intake: this.intake,
-      evict: (region, at) => this.#directory.evict(region, at),
-    });
+    this.#returns = new Returns(partition, this.agreements, send);
   }
 
   get mismatchCount(): number {
     return this.#mismatches;
   }
 
-  /** How often it was seen that this region's own log is shorter than others know it. */
   get setBackCount(): number {
-    return this.#setBacks;
+    return this.#returns.setBackCount;
   }
 
   get malformedCount(): number {
@@ -99,7 +90,7 @@ export class RegionLinks {
   }
 
   elected(): void {
-    this.#offered = this.#published = this.#lowestAcknowledged();
+    this.#publishedLog = null;
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
     this.intake.heard();
   }
@@ -110,7 +101,7 @@ export class RegionLinks {
     this.#answers.clear();
     this.#outlets.clear();
     this.#reports.clear();
-    this.#evictions.clear();
+    this.#returns.clear();
     this.#differing.clear();
   }
 
@@ -140,8 +131,6 @@ export class RegionLinks {
     let message: LinkMessage;
     try {
       message = decodeLinkFrame(frame);
-      // As of other entries, see `Intake`.
-      if (message.kind === 'offer') message.entries.forEach(decodeRegionEntry);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       this.#malformed++;
@@ -151,36 +140,40 @@ export class RegionLinks {
     if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
     if (message.kind === 'heartbeat') return this.#onHeartbeat(from, message, frame);
     if (message.kind === 'pull' && message.origin === featuresLog) {
-      this.agreements.heard(from, message.from);
+      this.agreements.heard(from, message);
       if (isLeader) this.#tellFollowers(from, frame);
       return;
     }
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;
-    // An evicted region is not heard, but for what it may still bring and take.
-    if (message.kind === 'offer') return this.#evictions.offered(from, message);
-    if (message.kind === 'evicted') return this.#evictions.told(from, message);
-    if (record.outSince !== null && !this.#evictions.hears(record, message)) return;
+    if (message.kind === 'back') return this.#returns.back(record, message.evictedAt);
+    if (record.outSince !== null) return;
     switch (message.kind) {
       case 'pull':
-        return this.#outlets.pulled(from, message);
+        if (!this.#returns.isPutBack(message.origin, message.from - 1)) this.#outlets.pulled(from, message);
+        return;
       case 'entries':
         return this.intake.entries(from, message);
       case 'trimmed':
-        if (state.header.reseeding === null && this.intake.trimmed(from, message.origin, message.first))
-          this.exchange.begin(from);
+        if (this.intake.trimmed(from, message.origin, message.first)) this.#beginExchange(from);
         return;
+      case 'ended':
+        return this.#returns.ended(message.origin);
       case 'digestsAsk':
-        if (record.outSince === null && this.#evictions.isReplaced(from, message)) return;
-        return this.#answers.answer(from, message);
+        if (!this.#returns.isFallen(from)) this.#answers.answer(from, message);
+        return;
       case 'keysAsk':
       case 'valuesAsk':
       case 'gravesAsk':
         return this.#answers.answer(from, message);
+      // A region of an earlier build wants to re-seed this one, or to be re-seeded: both join once it is upgraded.
+      case 'evicted':
+      case 'offer':
+      case 'graves':
+        return;
       case 'digests':
       case 'keys':
       case 'values':
-      case 'graves':
         return this.exchange.receive(from, message);
     }
   }
@@ -205,7 +198,7 @@ export class RegionLinks {
     this.agreements.tick();
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
-      // To those that are out as well: they may have been re-seeded by another region, or have this one evicted themselves.
+      // To those that are out as well: so they hear of that, and can say that they live.
       for (const region of this.#partition.state.header.regions.keys()) this.#heartbeat(region);
     }
     if (monoMs - this.#reconciledMs >= reconcileEveryMs) {
@@ -230,7 +223,7 @@ export class RegionLinks {
   /** Passes on what was applied. */
   passOn(): void {
     if (!this.#partition.isLeader) return;
-    this.#evictions.passOn();
+    this.#returns.tick();
     this.#outlets.flush();
     if (this.#partition.turn.options.linkHasLog) this.#publish();
   }
@@ -252,6 +245,7 @@ export class RegionLinks {
   }
 
   #send(to: RegionId, message: LinkMessage): void {
+    if (message.kind === 'entries' || message.kind === 'digests') this.#returns.shows();
     this.#partition.turn.link.send(to, encodeLinkFrame(linkNumberOf(this.#partition), message));
   }
 
@@ -266,7 +260,7 @@ export class RegionLinks {
       digest: state.values.digests.root,
       reseededFor: header.reseededFor,
       reseedingFor: header.reseeding?.outSince ?? null,
-      waits: this.#evictions.waits(),
+      waits: [],
       wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())),
       nodes: id === 0 ? this.#nodes : [],
       regions:
@@ -283,52 +277,30 @@ export class RegionLinks {
 
   #onHeartbeat(from: RegionId, message: Extract<LinkMessage, { kind: 'heartbeat' }>, frame: Uint8Array): void {
     const { state, isLeader, turn, id } = this.#partition;
-    if (state.regions.isOut(from) && !(isLeader && this.#evictions.isReturning(from))) this.heard.forget(from);
+    if (state.regions.isOut(from)) this.heard.forget(from);
     else this.heard.heartbeat(from, message, turn.now);
     if (!isLeader) return;
-    this.#evictions.toldWaits(from, message.waits);
-    this.#evictions.heardWhileOut(from, message);
     this.#tellFollowers(from, frame);
     const record = state.header.regions.get(from);
     if (record === undefined) return;
-    if (this.#evictions.isReplaced(from, message)) return;
-    if (record.outSince !== null) return this.#evictions.heard({ ...record, outSince: record.outSince }, message);
-    this.#evictions.isIn(from);
+    this.#returns.heardOfRegions(from, message);
+    if (record.outSince !== null) return;
     if (id === 0) this.#learn(record, message);
-    if (this.#evictions.isPutBack(record, message)) return;
-    this.#checkOwnLog(from, message);
+    const { origin } = state.header;
+    if (this.#returns.isPutBack(origin, takenPositions(message.positions).get(origin) ?? 0)) return;
     this.intake.heard();
-    this.#report(from, message);
+    if (this.#returns.isCurrent(record, message)) this.#report(from, message);
     this.#compare(from, message);
+  }
+
+  #beginExchange(region: RegionId): void {
+    if (this.#partition.state.header.reseeding === null && !this.#returns.isToGoByNames) this.exchange.begin(region);
   }
 
   /** They answer questions about regions too, and one of them may lead soon. */
   #tellFollowers(region: RegionId, frame: Uint8Array): void {
     const { turn, id } = this.#partition;
     for (const peer of turn.connected) turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
-  }
-
-  /**
-   * Nobody can have more of this region's log, applied or taken as an offer, than it has itself, once its leader has applied all that was committed
-   * before it was elected: so this region was put back to an older state, as by restoring a backup of all its nodes. What it
-   * writes under the old name would be taken for what is known; it begins a new log, and takes the state from there.
-   */
-  #checkOwnLog(from: RegionId, { positions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
-    const { state, proposals, currentTerm } = this.#partition;
-    const { header } = state;
-    const { origin, reseededFor, reseeding } = header;
-    if (reseeding !== null) {
-      // An eviction is later than the last one that it was re-seeded for.
-      if (compareStamps(reseeding.outSince, reseededFor) > 0) return;
-      if (reseeding.from === from) this.exchange.begin(from, 'restore');
-      else if (!this.heard.isFresh(reseeding.from))
-        proposals.proposeOwn({ kind: 'reseed', from, ended: reseeding.ended, outSince: reseededFor, yields: false });
-      return;
-    }
-    const told = takenPositions(positions).get(origin) ?? 0;
-    if (header.term !== currentTerm || told <= state.regions.applied(origin)) return;
-    this.#setBacks++;
-    proposals.proposeOwn({ kind: 'reseed', from, ended: origin, outSince: reseededFor, yields: false });
   }
 
   /** What the other region says of its nodes, and of regions that this one has not heard of. */
@@ -344,6 +316,8 @@ export class RegionLinks {
         (known !== undefined && compareStamps(news.changedAt, known.changedAt) <= 0)
       )
         continue;
+      // It may be late news of a region that is back, and would end its leases here. If it is true, the region falls silent.
+      if (news.evicted && this.heard.isFresh(news.region)) continue;
       proposals.proposeOwn({ kind: 'regionSet', ...news, nodes: null });
     }
   }
@@ -386,13 +360,14 @@ export class RegionLinks {
     if (times < 2) return;
     this.#mismatches++;
     this.#differing.delete(from);
-    this.exchange.begin(from);
+    this.#beginExchange(from);
   }
 
   /** Brings this partition's regions in line with partition 0's, and that with the configuration. */
   #reconcile(): void {
     const { state, id, proposals, turn } = this.#partition;
     const { regions } = state.header;
+    if (this.#returns.isToGoByNames) proposals.proposeOwn({ kind: 'goByNames' });
     if (id === 0) {
       for (const { region, urls } of turn.options.regions) {
         if (region !== turn.options.region && !regions.has(region))
@@ -407,7 +382,7 @@ export class RegionLinks {
       }
       return;
     }
-    for (const { region, urls, evicted, changedAt } of this.#directory.records().values()) {
+    for (const { region, urls, evicted, changedAt } of this.#directory().values()) {
       const known = regions.get(region);
       if (known === undefined || compareStamps(changedAt, known.changedAt) > 0)
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted, changedAt });
@@ -440,6 +415,10 @@ export class RegionLinks {
     const { header } = state;
     const own = header.origins.get(header.origin);
     if (own === undefined) return;
+    if (this.#publishedLog !== header.origin) {
+      this.#publishedLog = header.origin;
+      this.#offered = this.#published = this.#lowestAcknowledged();
+    }
     if (this.#offered + 1 < own.first) this.#offered = this.#published = own.first - 1;
     if (this.#offered === this.#published) this.#publishedMs = turn.now.monoMs;
     while (this.#offered < own.applied && this.#offered - this.#published < publishAheadMax) {
@@ -447,6 +426,7 @@ export class RegionLinks {
       const entries = state.values.log.read(header.origin, first, publishBytes);
       if (entries.length === 0) return;
       this.#offered += entries.length;
+      this.#returns.shows();
       turn.link.publish({
         partition: linkNumberOf(this.#partition),
         region: turn.options.region,

@@ -229,6 +229,22 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   partitionsWanted: [{ kind: 'partitionsWanted', count: 8 }],
   splitBegin: [{ kind: 'splitBegin', modulus: 4 }],
   splitClose: [{ kind: 'splitClose', modulus: 4 }],
+  goByNames: [{ kind: 'goByNames' }],
+  joinValues: [
+    {
+      kind: 'joinValues',
+      region: r2,
+      positions,
+      context,
+      takenAway,
+      collected: stamp(8),
+      values: [
+        { key: 'k', value: text('v') },
+        { key: 'l', value: null },
+      ],
+    },
+  ],
+  newLog: [{ kind: 'newLog', ended: replicaId(21), at: stamp(7) }],
 };
 
 const results: readonly CommandResult[] = [

@@ -16,7 +16,11 @@ export const features: readonly string[] = [
   'txnAbroad',
   'split',
   'gossip',
+  'names',
 ];
+
+/** Regions join by what each has seen, so that none needs the tombstones of another; see `joinValues`. */
+export const namesFeature = 'names';
 
 /** Nodes tell each other who lives. */
 export const gossipFeature = 'gossip';
@@ -38,7 +42,7 @@ export const handOffFeature = 'handOff';
 
 /**
  * No log has this name. A region tells the others how many features all of its nodes understand: it pulls this log from that
- * number on, which earlier builds read, and do nothing.
+ * number on, which earlier builds read, and do nothing. `again` says that it goes by names.
  */
 export const featuresLog: ReplicaId = replicaId(1);
 
@@ -49,4 +53,8 @@ export function noteFeature(name: string, header: StateHeader): void {
 
 export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: StateHeader): void {
   for (const { type } of parts) if (features.includes(type)) noteFeature(type, header);
+}
+
+export function goesByNames({ features: used }: Pick<StateHeader, 'features'>): boolean {
+  return used.has(namesFeature);
 }

@@ -17,7 +17,7 @@ import type { StateHeader } from './header.ts';
 export const gravesMax = 65_536;
 
 /**
- * What is left of a tombstone that is dropped while a region is out: the delete of the register alone. No digest, no page of
+ * For `earlier-rule.ts`. What is left of a tombstone that is dropped while a region is out: the delete of the register alone. No digest, no page of
  * keys and no read knows of it. A register that such a region offers is compared with it, so that the later one of the two
  * counts, as it would if the tombstone were still in place (I11); where there is none, the register keeps the stamp that it
  * was written with, and whatever was written over it elsewhere stays later. Other types need none: what a delete took away

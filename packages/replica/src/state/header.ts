@@ -134,7 +134,7 @@ const splitLayout = record<SplitFacts>({
 export const reseedingStages = ['waits', 'yields', 'replaces'] as const;
 export type ReseedingStage = (typeof reseedingStages)[number];
 
-/** Re-seeding of an evicted region (DESIGN section 4): first its own unsent writes are offered, then its state is replaced. */
+/** Re-seeding of an evicted region (`earlier-rule.ts`): first its own unsent writes are offered, then its state is replaced. */
 export interface Reseeding {
   readonly stage: ReseedingStage;
   /** The region that takes the offer and gives its state. */

@@ -2,8 +2,10 @@ import {
   compareStamps,
   equalStamps,
   isTombstone,
+  knowsWrite,
   leftOf,
   stampAfter,
+  takenAway,
   valueStamp,
   withoutKey,
   type Operation,
@@ -15,6 +17,7 @@ import type { KeyRecord } from './key-record.ts';
 import type { Promotion } from './promotion.ts';
 import { concernsRegister, isRegister, replacesRegister } from './same.ts';
 import { takesUnseen } from './taken-away.ts';
+import type { Effect } from './region-entry.ts';
 
 /** The facts of the state that decide on writes which come late. */
 type Known = Pick<StateHeader, 'collected' | 'context'>;
@@ -42,6 +45,28 @@ export function finalStamp(
   const sawCurrent =
     base !== null && (equalStamps(base, currentStamp) || (current.given !== null && equalStamps(base, current.given)));
   return sawCurrent || replacesRegister(op, current.value) ? stampAfter(currentStamp, 0, clamped.replica) : clamped;
+}
+
+/**
+ * What an effect in another region's log comes to where deletes may be forgotten that did not wait for it. null: nothing.
+ *
+ * - r2 wrote y over r3's x, and r1 deleted y and forgot that before x came: x takes away what it replaced, and no more.
+ * - r3 removed an element of a set that r1 has deleted and forgotten: that makes no key.
+ */
+export function lateEffect(
+  { key, op }: Effect,
+  { current, known }: { readonly current: KeyRecord | null; readonly known: Known & Pick<StateHeader, 'takenAway'> },
+): Operation | null {
+  const { body } = op;
+  if (body.type === 'delete' || compareStamps(op.stamp, known.collected) > 0) return op;
+  if (known.takenAway.has(key, op) && !knowsWrite(current?.value ?? null, body.type, op.dot)) {
+    const left = leftHere(op, { current, known });
+    if (left === null) known.takenAway.note(key, body, known.context);
+    return left;
+  }
+  if (current !== null || takesUnseen(body, known.context)) return op;
+  const { dots, sums = [] } = takenAway(body);
+  return dots.length + sums.length === 0 ? op : { ...op, body: withoutKey(body) };
 }
 
 /**

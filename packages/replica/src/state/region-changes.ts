@@ -80,6 +80,22 @@ export interface MergedValues {
   readonly values: readonly { readonly key: string; readonly value: Uint8Array }[];
 }
 
+/** Values of another region to join; null: it has no such key. They were read at `positions`, and it had seen the rest before. */
+export interface JoinedValues {
+  readonly region: RegionId;
+  readonly positions: Positions;
+  readonly context: CausalContext;
+  readonly takenAway: TakenAway;
+  readonly collected: Stamp;
+  readonly values: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+}
+
+/** Others know the own log `ended` otherwise than this region does. `at` makes the name of the next one. */
+export interface NewLog {
+  readonly ended: ReplicaId;
+  readonly at: Stamp;
+}
+
 /**
  * Values of the region that this one is re-seeded from, in place of the own ones; null: it has no such key. It had applied
  * `positions`, and the dots of `context`. `graves`: deletes that are forgotten there.

@@ -1,4 +1,4 @@
-import type { RegionId, ReplicaId } from '@skerry/base';
+import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import { bool, count, list, map, node, optional, record, region, replica, stamp, text, type Field } from './record.ts';
@@ -25,10 +25,7 @@ export interface RegionRecord {
   readonly evicted: boolean;
   /** When it was added or evicted last, in whichever region. */
   readonly changedAt: Stamp;
-  /**
-   * When it was evicted from this partition, until it was re-seeded after that: nothing of it is taken before, but what it
-   * offers. null: it is one of those that count.
-   */
+  /** When it was evicted from this partition: nothing is kept for it, and nothing waits for it. null: it is on the list. */
   readonly outSince: Stamp | null;
   /** null: it has not told yet. */
   readonly report: RegionReport | null;
@@ -38,6 +35,14 @@ export interface RegionRecord {
 export interface RegionOut {
   readonly region: RegionId;
   readonly outSince: Stamp;
+}
+
+/** No log has this name. */
+export const unknownOrigin: ReplicaId = replicaId(0);
+
+/** Which log it was, and nothing of how far it or the others had come. */
+export function withoutPositions(report: RegionReport | null): RegionReport | null {
+  return report === null ? null : { ...report, head: 0, positions: new Map() };
 }
 
 /** One encoding for equal positions. */

@@ -36,6 +36,19 @@ export class TakenAway {
     return (sum?.upTo ?? 0) >= dot.sequence;
   }
 
+  /** `context` with the writes that are gone before they came, as far as they concern a key. */
+  seenWith(context: CausalContext): (key: string) => CausalContext {
+    const seen = context.clone();
+    seen.merge(this.#dots);
+    return (key) => {
+      const sums = this.#sums.get(key);
+      if (sums === undefined) return seen;
+      const ofKey = seen.clone();
+      for (const { replica, generation, upTo } of sums.values()) ofKey.addRange(replica, generation, upTo);
+      return ofKey;
+    };
+  }
+
   /** Without what `context` holds. */
   without(context: CausalContext): TakenAway {
     const sums = Array.from(this.#sums, ([key, ofKey]) => {

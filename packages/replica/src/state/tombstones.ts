@@ -29,7 +29,7 @@ interface Run {
 /**
  * Tombstones by the log entry that made them. One goes when that entry is stable: every region has applied it, and this
  * region has applied everything that they had written before they did, so that nothing older than the delete can still
- * arrive (causal stability, Baquero, Almeida and Shoker 2014). I11 hangs on this.
+ * arrive (causal stability, Baquero, Almeida and Shoker 2014). Only regions on the list are waited for.
  */
 export class Tombstones {
   readonly #keys: StateKeys;
@@ -105,6 +105,11 @@ export class Tombstones {
     }
     this.#runs = this.#runs?.filter(({ first, last }) => first <= last) ?? null;
     return highest;
+  }
+
+  /** Logs that those wait for which came by state exchange. */
+  awaited(): readonly ReplicaId[] {
+    return this.#exchangedRuns().flatMap(({ positions }) => [...positions.keys()]);
   }
 
   /** True if there is a record that {@link collect} may drop. */

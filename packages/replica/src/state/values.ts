@@ -1,4 +1,4 @@
-import { ByteReader, replicaId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
+import { replicaId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import {
   applyOperation,
   clampStamp,
@@ -6,11 +6,10 @@ import {
   compareStamps,
   confirmOperation,
   copyWasReplaced,
-  decodeValue,
+  isOrphan,
   isRefused,
   isTombstone,
   LimitError,
-  mergeValues,
   observing,
   prepareOperation,
   reactionTo,
@@ -22,10 +21,8 @@ import {
   valueType,
   withOwnBytes,
   withoutKey,
-  withoutSeen,
   WrongTypeError,
   defaultLimits,
-  type CausalContext,
   type Discarded,
   type Dot,
   type Home,
@@ -40,13 +37,13 @@ import type { StagedStore } from '../store/staged-store.ts';
 import type { Promotion } from './promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone } from './ended-logs.ts';
-import { noteUse } from './features.ts';
+import { goesByNames, noteUse } from './features.ts';
 import { changeTo, type Change } from './feed.ts';
 import { Graves } from './graves.ts';
 import type { StateHeader } from './header.ts';
 import { givenOf, type KeyRecord } from './key-record.ts';
 import { KeyRecords } from './key-records.ts';
-import { effectOf, finalStamp, isBuried, leftHere, offeredStamp } from './late-writes.ts';
+import { effectOf, finalStamp, isBuried, lateEffect, leftHere, offeredStamp } from './late-writes.ts';
 import type { Leases } from './leases.ts';
 import { isOwn, Losers, type ConflictCount } from './losers.ts';
 import { isRegister, sameParts, sameRegister } from './same.ts';
@@ -55,8 +52,7 @@ import type { ReceiptRecord } from './receipts.ts';
 import { OwnLog, type Place } from './own-log.ts';
 import type { Effect, RegionEntry } from './region-entry.ts';
 import { RegionLog } from './region-log.ts';
-import { laterPositions, Tombstones } from './tombstones.ts';
-import type { Positions } from './region-record.ts';
+import { Tombstones } from './tombstones.ts';
 
 export type WriteResult = { readonly stamp: Stamp } | { readonly error: 'WRONG_TYPE' | 'LIMIT_EXCEEDED' };
 
@@ -73,7 +69,7 @@ interface ValuesParts {
 /**
  * The values of one partition, and everything that changing one entails: the ledger, the digests, the feed, the region
  * log, tombstones, leases. Three ways lead in: a write of this region, an entry of another region's log, and a state that
- * was exchanged.
+ * was exchanged (`exchanged.ts`).
  */
 export class Values {
   readonly log: RegionLog;
@@ -81,7 +77,7 @@ export class Values {
   readonly tombstones: Tombstones;
   readonly records: KeyRecords;
   readonly graves: Graves;
-  readonly #losers: Losers;
+  readonly losers: Losers;
   readonly #home: Home;
   readonly #parts: ValuesParts;
   // Collected while one batch is applied.
@@ -94,7 +90,7 @@ export class Values {
 
   constructor(parts: ValuesParts) {
     this.#parts = parts;
-    this.#losers = new Losers(parts);
+    this.losers = new Losers(parts);
     this.#home = { region: parts.region, isGone: (log) => isGone(log, parts) };
     this.log = new RegionLog(parts.keys, parts.store);
     this.own = new OwnLog(this.log, parts);
@@ -114,7 +110,7 @@ export class Values {
     if (this.#limits.valueBytesMax !== reading.valueBytesMax)
       this.#limits = { ...defaultLimits, valueBytesMax: reading.valueBytesMax };
     this.#changes = [];
-    this.#losers.begin(reading.wallMs);
+    this.losers.begin(reading.wallMs);
     this.#stampsAhead = 0;
     this.own.begin(reading.replica);
   }
@@ -126,7 +122,7 @@ export class Values {
 
   end(): { changes: readonly Change[]; conflicts: readonly ConflictCount[]; stampsAhead: number } {
     this.own.end();
-    return { changes: this.#changes, conflicts: this.#losers.counts, stampsAhead: this.#stampsAhead };
+    return { changes: this.#changes, conflicts: this.losers.counts, stampsAhead: this.#stampsAhead };
   }
 
   /** A register may hold `value`, by the limit that came with the batch. */
@@ -213,7 +209,7 @@ export class Values {
     else this.settle(write.op.dot);
     const winnerStamp = current === null ? header.collected : valueStamp(current.value);
     if (write.op.body.type === 'delete') return { state: 'promoted', stamp: op?.stamp ?? null, reason: null };
-    this.#losers.write(write.op, { key, reason: 'superseded', winnerStamp });
+    this.losers.write(write.op, { key, reason: 'superseded', winnerStamp });
     return { state: 'superseded', stamp: current === null ? null : winnerStamp, reason: null };
   }
 
@@ -236,7 +232,7 @@ export class Values {
       header.context.add(dot);
       this.own.settle(dot);
       if (write.op.body.type === 'delete') return { state: 'promoted', stamp: null, reason: null };
-      this.#losers.write(write.op, { key, reason: 'superseded', winnerStamp: header.collected });
+      this.losers.write(write.op, { key, reason: 'superseded', winnerStamp: header.collected });
       return { state: 'superseded', stamp: null, reason: null };
     }
     const op = { ...confirmOperation(write.op, current?.value ?? null), stamp };
@@ -255,7 +251,7 @@ export class Values {
       reason === 'otherType' ? loser.type === op.body.type : isOwn(loser, op),
     );
     // Its own successor was promoted first and had seen it: no conflict, but its receipt says superseded, so it is kept.
-    if (!changed && !lost) this.#losers.write(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
+    if (!changed && !lost) this.losers.write(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
     if (lost || !changed) return { state: 'superseded', stamp: valueStamp(value), reason: null };
     return { state: isRegister(op) ? 'promoted' : 'merged', stamp: valueStamp(value), reason: null };
   }
@@ -298,7 +294,7 @@ export class Values {
     if (!isBuried(op, this.read(key), buried)) return false;
     header.takenAway.note(key, op.body, header.context);
     header.context.add(op.dot);
-    this.#losers.write(op, { key, reason: 'superseded', winnerStamp: buried });
+    this.losers.write(op, { key, reason: 'superseded', winnerStamp: buried });
     return true;
   }
 
@@ -306,11 +302,11 @@ export class Values {
   reject(write: Promotion): void {
     this.#parts.header.context.add(write.op.dot);
     this.own.settle(write.op.dot);
-    this.#losers.write(write.op, { key: write.key, reason: 'rejected', winnerStamp: write.op.stamp });
+    this.losers.write(write.op, { key: write.key, reason: 'rejected', winnerStamp: write.op.stamp });
   }
 
   /** Another region has written: a type may have this one do something. */
-  #react(key: string, value: Value): void {
+  react(key: string, value: Value): void {
     const request = this.#parts.header.reseeding === null ? reactionTo(value) : null;
     if (request !== null) this.write(key, request, null);
   }
@@ -333,20 +329,26 @@ export class Values {
     { region, isEnded }: { region: RegionId; isEnded: boolean },
   ): readonly { dot: Operation['dot']; key: string }[] {
     const { header } = this.#parts;
+    const isByNames = goesByNames(header);
     for (const { key, op } of entry.effects) {
       if (op.stamp.wallMs > this.#reading.clampMs) this.#stampsAhead++;
       if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
-      // Taken as an offer before, and perhaps deleted and forgotten since.
-      if (isEnded && header.context.has(op.dot)) continue;
+      // It came another way before, and may be deleted and forgotten since.
+      if ((isEnded || isByNames) && header.context.has(op.dot)) continue;
       const current = this.read(key);
-      const left = isEnded ? this.notTaken(op, { key, current }) : op;
+      let left: Operation | null = op;
+      if (isByNames) left = lateEffect({ key, op }, { current, known: header });
+      else if (isEnded) left = this.notTaken(op, { key, current });
       if (left === null) header.context.add(op.dot);
-      else if (isEnded && (current === null || isTombstone(current.value)) && this.#mayBeBuried(left)) {
+      else if (isByNames && current !== null && isOrphan(left, { value: current.value, seen: header.context })) {
+        header.context.add(op.dot);
+        this.losers.write(op, { key, reason: 'documentDeleted', winnerStamp: valueStamp(current.value) });
+      } else if (isEnded && !isByNames && (current === null || isTombstone(current.value)) && this.#mayBeBuried(left)) {
         header.takenAway.note(key, op.body, header.context);
-        this.#losers.write(op, { key, reason: 'superseded', winnerStamp: header.collected });
+        this.losers.write(op, { key, reason: 'superseded', winnerStamp: header.collected });
       } else {
         const { value } = this.#apply(key, left, { current, lease: null, at, region });
-        if (region !== this.#parts.region) this.#react(key, value);
+        if (region !== this.#parts.region) this.react(key, value);
       }
     }
     for (const dot of entry.settled) header.context.add(dot);
@@ -362,65 +364,12 @@ export class Values {
     return left;
   }
 
-  /** A value of another region as it was, or later than, when that region had applied `positions`. */
-  mergeExchanged(
-    key: string,
-    bytes: Uint8Array,
-    { region, positions }: { region: RegionId; positions: Positions },
-  ): void {
-    const { header } = this.#parts;
-    const current = this.read(key);
-    const given = decodeValue(new ByteReader(bytes.slice()));
-    const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
-    // A region that is restored may have deleted what nobody else hears of: it takes that anew, or they would stay apart.
-    const incoming = header.reseeding === null ? withoutSeen(given, known) : given;
-    const { state, discarded } =
-      current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
-    this.#losers.record(discarded, { key, value: state, region, own: false });
-    if (current !== null && sameParts(current.value, state)) return;
-    this.#put(
-      key,
-      {
-        value: state,
-        lease: sameRegister(current?.value ?? null, state) ? (current?.lease ?? null) : null,
-        given: null,
-      },
-      current,
-    );
-    if (!isTombstone(state)) return this.#react(key, state);
-    // What was taken away here before is in it, too.
-    this.tombstones.addExchanged(key, state, {
-      positions: laterPositions(positions, this.own.positions()),
-      number: ++header.exchangedTombstones,
-      clusterMs: header.clusterMs,
-    });
-  }
-
-  /** The value of the region that this one is re-seeded from, which had applied so much by then; null: it has no such key. */
-  replace(
-    key: string,
-    bytes: Uint8Array | null,
-    { positions, context }: { readonly positions: Positions; readonly context: CausalContext },
-  ): void {
-    const { header, leases } = this.#parts;
-    const current = this.read(key);
-    const incoming = bytes === null ? null : decodeValue(new ByteReader(bytes.slice()));
-    if (current !== null) this.#losers.keepUnsent(key, current.value, { value: incoming, context });
-    if (incoming === null) {
-      if (current === null) return;
-      if (current.lease !== null) leases.detach(current.lease, key);
-      this.digests.replace(key, current.value, null);
-      this.records.delete(key);
-      this.#changes.push({ key, stamp: valueStamp(current.value), typed: false, value: null });
-      return;
-    }
-    this.#put(key, { value: incoming, lease: null, given: null }, current);
-    if (isTombstone(incoming))
-      this.tombstones.addExchanged(key, incoming, {
-        positions,
-        number: ++header.exchangedTombstones,
-        clusterMs: header.clusterMs,
-      });
+  /** The key has no record from now on. `stamp`: the version under which watchers hear of that. */
+  remove(key: string, current: KeyRecord, stamp: Stamp): void {
+    if (current.lease !== null) this.#parts.leases.detach(current.lease, key);
+    this.digests.replace(key, current.value, null);
+    this.records.delete(key);
+    this.#changes.push({ key, stamp, typed: false, value: null });
   }
 
   /**
@@ -449,13 +398,13 @@ export class Values {
     const merged = applyOperation(current?.value ?? null, withOwnBytes(op), header.context);
     header.context.add(op.dot);
     header.clock = stampMax(header.clock, op.stamp);
-    this.#losers.record(merged.discarded, { key, value: merged.state, region, own: true, op });
+    this.losers.record(merged.discarded, { key, value: merged.state, region, own: true, op });
     if (current !== null && sameParts(current.value, merged.state))
       return { value: current.value, changed: false, discarded: merged.discarded };
     const value =
       isRegister(op) && merged.state.parts.length === 1 ? merged.state : compactValue(merged.state, header.context);
     const stays = current !== null && sameRegister(current.value, value);
-    this.#put(
+    this.put(
       key,
       { value, lease: stays ? current.lease : lease, given: givenOf(value, { op, given, current }) },
       current,
@@ -469,7 +418,7 @@ export class Values {
     return { value, changed: true, discarded: merged.discarded };
   }
 
-  #put(key: string, record: KeyRecord, previous: KeyRecord | null): void {
+  put(key: string, record: KeyRecord, previous: KeyRecord | null): void {
     const { leases, header } = this.#parts;
     const before = previous?.lease ?? null;
     if (before !== null && before !== record.lease) leases.detach(before, key);

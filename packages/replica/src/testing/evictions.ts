@@ -1,7 +1,8 @@
-import { utf8Decode, utf8Encode, type RegionId } from '@skerry/base';
+import { utf8Decode, utf8Encode, type NodeId, type RegionId } from '@skerry/base';
 import type { Operation, ValueChange } from '@skerry/api';
 import type { StateHeader } from '../state/header.ts';
-import type { RegionsWorld } from './regions-world.ts';
+import { RegionsWorld, stateOf, type RegionsOptions } from './regions-world.ts';
+import { set } from './world.ts';
 
 /* What tests of regions that evict each other have in common. Regions have one node and one partition. */
 
@@ -42,4 +43,46 @@ export function elements(world: RegionsWorld, region: string, key = 'k'): string
   const answer = world.ask(region, { kind: 'read', key, type: 'set', consistent: true });
   if (answer.kind !== 'key' || answer.view?.type !== 'set') return null;
   return answer.view.elements.map((one) => utf8Decode(one) ?? '');
+}
+
+/** Each has the other on its list, and they have the same values. */
+export function areLevel(world: RegionsWorld, a: string, b: string): boolean {
+  const isListed = (at: string, region: string): boolean =>
+    header(world, at).regions.get(region as RegionId)?.outSince === null;
+  const [first, second] = [a, b].map((region) => stateOf(world.world(region), 'n1' as NodeId));
+  return isListed(a, b) && isListed(b, a) && first === second;
+}
+
+/** Only these two reach each other, until they are level. */
+export function meet(world: RegionsWorld, a: string, b: string): void {
+  only(world, `${a}${b}`);
+  for (let left = 300; !areLevel(world, a, b); left--) {
+    if (left === 0) throw new Error(`${a} and ${b} are not level after 30 s`);
+    world.run(100);
+  }
+}
+
+/** Regions of one node that forget deletes at once, have all written, and are level. */
+export function started(count: number, options: RegionsOptions = {}): RegionsWorld {
+  const world = new RegionsWorld({
+    nodes: Array.from({ length: count }, () => 1),
+    timing: { tombstoneKeepMs: 100 },
+    ...options,
+  });
+  world.awaitLeaders();
+  world.run(1_000);
+  for (const region of world.regions) world.ask(region, set(`by-${region}`, '1'));
+  world.until(() => world.isConverged());
+  world.run(1_000);
+  return world;
+}
+
+/** All reach each other again, and come to the same. */
+export function healed(world: RegionsWorld): void {
+  world.passes = () => true;
+  world.heal();
+  const isListed = (): boolean =>
+    world.regions.every((at) => [...header(world, at).regions.values()].every(({ evicted }) => !evicted));
+  world.until(() => isListed() && world.isConverged(), 60_000, 'convergence');
+  world.run(3_000);
 }

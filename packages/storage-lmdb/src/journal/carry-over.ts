@@ -1,4 +1,4 @@
-import { hasSplit, type StorageWrite } from '@skerry/replica';
+import { closedWayBack, type StorageWrite } from '@skerry/replica';
 import { commitGroup, type Environment } from '../environment.ts';
 import { StorageOpenError } from '../errors.ts';
 import {
@@ -58,11 +58,14 @@ export async function removeJournal({ folder, environment, identity }: Folder): 
   const state = readJournalState(environment);
   if (state !== null) await emptyJournal({ disk, environment }, state);
   // Only now does the tree have all.
-  if (hasSplit(new LmdbReader(environment, () => {}, null)))
+  const closed = closedWayBack(new LmdbReader(environment, () => {}, null));
+  if (closed !== null) {
+    const what = closed === 'split' ? 'have split' : 'have dealt with an evicted or restored region';
     throw new StorageOpenError(
       'FORMAT_VERSION',
-      `partitions of ${folder} have split, which no older build can read. It still opens with this one`,
+      `partitions of ${folder} ${what}, which no older build can read. It still opens with this one`,
     );
+  }
   await commitGroup(environment, [encodeJournalState(null)]);
   await removeEmptyFiles(disk);
   setRecord(environment, identity, formatWithoutJournal);

@@ -2,20 +2,19 @@ import { SeededRandom } from '@skerry/base';
 import { counterTotal } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Answer, Operation } from '@skerry/api';
-import type { StateHeader } from '../../state/header.ts';
-import { addElement, update } from '../../testing/evictions.ts';
+import { addElement, healed, header, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
-import { get, set, valueOf } from '../../testing/world.ts';
+import { get, set, valueOf, type World } from '../../testing/world.ts';
 
 const del = (key: string): Operation => ({ kind: 'delete', key, consistent: true });
 const timing = { tombstoneKeepMs: 100 };
 const isApplied = (answer: Answer): boolean => answer.kind === 'key' && answer.outcome === 'applied';
 
-/** What is neither as it should be nor in a ledger. */
+/** What is not as it should be. Each key is written once, so there is no conflict to excuse anything. */
 function wrong(world: RegionsWorld, region: string, keys: ReadonlyMap<string, boolean>): string[] {
   return Array.from(keys).flatMap(([key, lives]) => {
     const isThere = isShown(world, region, key);
-    if (isThere === lives || (lives && isInLedger(world, key))) return [];
+    if (isThere === lives) return [];
     return [`${region}: ${key} ${lives ? 'is gone' : 'is back'}`];
   });
 }
@@ -50,13 +49,6 @@ function creations(key: string): readonly Operation[] {
   }
 }
 
-function isInLedger(world: RegionsWorld, key: string): boolean {
-  return world.regions.some((region) => {
-    const page = world.ask(region, { kind: 'conflicts', prefix: key, limit: 100 });
-    return page.kind === 'conflicts' && page.entries.some((entry) => entry.key === key);
-  });
-}
-
 const names = ['r1', 'r2', 'r3'];
 const pairs = names.flatMap((x) => names.filter((y) => y !== x).map((y) => `${x}${y}`));
 /** All that three regions can do: who evicts whom. */
@@ -89,57 +81,43 @@ describe('three regions that are apart and evict each other', () => {
   });
 });
 
-describe('two sides that evict each other', () => {
-  const header = (world: RegionsWorld, region: string): StateHeader =>
-    [...world.world(region).replica('n1').partitionsForTests][0]!.state.header;
+/** Puts regions back to backups. One writes again once its names are its own: see docs/limits.md for what it writes before. */
+class Backups {
+  readonly #world: RegionsWorld;
+  readonly #taken = new Map<string, ReturnType<World['backup']>>();
+  /** The length that each log had when its region was put back. */
+  readonly #lengths = new Map<number, number>();
 
-  /** Both begin a new log after the other, so that what they wrote before is in no log any more. */
-  function evictInTurn(world: RegionsWorld, [x, y]: readonly [string, string]): void {
-    for (const [by, region] of [
-      [x, y],
-      [y, x],
-    ] as const) {
-      const ended = header(world, region).origin;
-      const isBack = (): boolean => {
-        const { origin, reseeding } = header(world, region);
-        return origin !== ended && reseeding === null && !isOut(world, by, region);
-      };
-      world.ask(by, { kind: 'evictRegion', region: region as never });
-      world.until(isBack, 30_000, 'back');
-      world.run(2_000);
-    }
+  constructor(world: RegionsWorld) {
+    this.#world = world;
   }
 
-  const isOut = (world: RegionsWorld, at: string, region: string): boolean =>
-    header(world, at).regions.get(region as never)?.outSince !== null;
+  take(region: string): void {
+    this.#taken.set(region, this.#world.world(region).backup('n1'));
+  }
 
-  it.each([
-    ['one has what it wrote in its states only: nothing is lost', false],
-    ['both have what they wrote in their states only: of one it goes to the ledgers', true],
-  ])('come together, where %s (I9, I12)', (_, areBoth) => {
-    const world = new RegionsWorld({ nodes: [1, 1, 1, 1], timing });
-    world.awaitLeaders();
-    world.run(1_000);
-    const [here, there] = [['r1', 'r2'] as const, ['r3', 'r4'] as const];
-    for (const x of here) for (const y of there) world.cut(x, y);
-    for (const region of world.regions) world.ask(region, set(`set-by-${region}`, '1'));
-    world.run(2_000);
-    evictInTurn(world, here);
-    if (areBoth) evictInTurn(world, there);
-    const across = here.flatMap((x) => there.flatMap((y) => [[x, y] as const, [y, x] as const]));
-    for (const [by, region] of across) world.ask(by, { kind: 'evictRegion', region: region as never });
-    world.run(1_000);
-    world.heal();
-    world.until(() => world.isConverged(), 90_000, 'convergence');
-    world.run(2_000);
-    const keys = world.regions.map((region) => `set-by-${region}`);
-    expect(wrong(world, 'r1', new Map(keys.map((key) => [key, true])))).toEqual([]);
-    const gone = keys.filter((key) => valueOf(world.ask('r1', get(key))) === null);
-    expect(gone).toEqual(areBoth ? here.map((region) => `set-by-${region}`) : []);
-  });
-});
+  /** Others have all that it has written. */
+  putBack(region: string): void {
+    const world = this.#world;
+    const backup = this.#taken.get(region);
+    if (backup === undefined) return;
+    healed(world);
+    const { origin, origins } = header(world, region);
+    for (const [log, { applied }] of origins)
+      this.#lengths.set(log, log === origin ? applied : Number.POSITIVE_INFINITY);
+    for (const other of world.regions) if (other !== region) this.#lengths.delete(header(world, other).origin);
+    world.stopRegion(region);
+    world.world(region).restore('n1', backup);
+    world.startRegion(region);
+  }
 
-/** Cuts, writes, deletes and evictions at random, by name, with frames lost and repeated; then all is healed. */
+  mayWrite(region: string): boolean {
+    const { origin, origins } = header(this.#world, region);
+    return (origins.get(origin)?.applied ?? 0) >= (this.#lengths.get(origin) ?? 0);
+  }
+}
+
+/** Cuts, writes, deletes, evictions and backups at random, with frames lost and repeated and logs cut; then all is healed. */
 function livesThrough(seed: number, used: readonly Type[]): string[] {
   const random = new SeededRandom(seed);
   const below = (end: number): number => random.uint32() % end;
@@ -155,17 +133,22 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
     lossPerMille: below(2) * below(150),
     duplicatesPerMille: pick([0, 0, 100]),
     delayMsMax: pick([1, 5, 60]),
+    limits: seed % 2 === 0 ? { regionLogBytesMax: 100 } : {},
   });
   world.awaitLeaders();
   world.run(1_000);
   const keys: Map<string, boolean> = new Map();
   let count = 0;
+  const backups = seed % 3 === 0 ? new Backups(world) : null;
+  // From then on they go by names.
+  if (backups !== null) world.ask('r1', { kind: 'evictRegion', region: world.regions[1]! });
   const sees = (region: string, key: string): boolean =>
     [...world.world(region).replica('n1').partitionsForTests].some(({ state }) => {
       const value = state.read(key)?.value ?? null;
       return value !== null && (typeOf(key) !== 'counter' || counterTotal(value) === 3n);
     });
   const act = (region: string): void => {
+    if (backups?.mayWrite(region) === false) return;
     switch (below(6)) {
       case 0:
       case 1:
@@ -190,6 +173,8 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
         if (other !== region) world.ask(region, { kind: 'evictRegion', region: other });
         return;
       }
+      default:
+        backups?.take(region);
     }
   };
   /** What some region wrote comes to another one from nobody for a while, so that a delete comes without what it deletes. */
@@ -198,6 +183,7 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
     world.passes = (_from, to, m) => !(m.kind === 'entries' && to === late && m.region === of);
   };
   for (let phase = 2 + below(3); phase > 0; phase--) {
+    backups?.putBack(pick(world.regions));
     world.heal();
     for (const x of world.regions) for (const y of world.regions) if (x < y && below(3) > 0) world.cut(x, y);
     if (used.length > 1) withhold();
@@ -206,20 +192,15 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
       world.run(pick([10, 300, 1_500, 6_000]));
     }
   }
-  world.passes = () => true;
-  world.heal();
-  world.until(() => world.isConverged(), 90_000, 'convergence');
-  world.run(3_000);
+  healed(world);
   return [...wrong(world, world.regions[0] as string, keys), ...wrong(world, world.regions.at(-1) as string, keys)];
 }
 
 describe('regions that evict each other again and again', () => {
   // EVICTIONS=first-last or EVICTIONS=seed runs others: EVICTIONS=1-2000 takes some minutes.
   const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-16').split('-').map(Number);
-  const range = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-  // These broke a promise once.
-  const seeds = [...new Set([...range, ...(process.env['EVICTIONS'] === undefined ? [1016, 1087] : [])])];
-  it.each(seeds)('come together, and what is taken from sight is in a ledger (I9, I11, I12): seed %i', (seed) => {
+  const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+  it.each(seeds)('come together, lose nothing and bring nothing back (I9, I11, I12): seed %i', (seed) => {
     expect(livesThrough(seed, ['register'])).toEqual([]);
   });
   it.each(seeds)('so they do with values of several types: seed %i', (seed) => {

@@ -172,8 +172,8 @@ describe('a region that is only silent', () => {
     world.ask('r2', set('lock', 'r2'));
     world.heal();
     world.until(() => see(world, 'r1', 'lock') === 'r2', 30_000, 'the new holder is seen');
-    // It was offered by the region that returned.
-    world.until(() => world.isConverged() && see(world, 'r2', 'late') === null, 30_000, 'what came late is gone, too');
-    expect(see(world, 'r1', 'late')).toBeNull();
+    // Nobody has freed that one, and its lease lives.
+    world.until(() => world.isConverged(), 30_000, 'convergence');
+    expect(see(world, 'r2', 'late')).toBe('r1');
   });
 });

@@ -56,6 +56,8 @@ class Story {
   readonly added: Map<string, string[]> = new Map();
   /** Nobody knows whether these took effect. */
   readonly unsure: Set<string> = new Set();
+  /** Tombstones did not wait for these. */
+  readonly evicted: Set<string> = new Set();
   #count = 0;
 
   constructor(world: RegionsWorld) {
@@ -246,6 +248,8 @@ class Story {
           wrong.push(`I12: ${element} of ${key} is gone`);
       }
       // A delete that is later than what is shown had not seen that. It counts all the same, or it, or what was written over it, is in a ledger.
+      // Unless it was forgotten without waiting for that region.
+      if (winner !== null && this.evicted.has(winner.region)) continue;
       const later = ofKey.filter(
         ({ stamp }) =>
           stamp !== null && winner !== null && winner.stamp !== null && compareStamps(stamp, winner.stamp) > 0,
@@ -260,16 +264,14 @@ class Story {
   }
 }
 
-/** What is to be dropped once no region is out: forgotten deletes, tombstones, entries of logs. */
+/** What is to be dropped once no region is out: tombstones, entries of logs. */
 function remains(world: RegionsWorld, keys: readonly string[]): string[] {
   return world.regions.flatMap((region) =>
     [...world.world(region).replica('n1').partitionsForTests].flatMap(({ state }) => {
-      const { graves, origins, regions } = state.header;
+      const { origins, regions } = state.header;
       const out = [...regions.values()].filter(({ outSince }) => outSince !== null);
       return [
         ...out.map((one) => `${region}: ${one.region} is out`),
-        ...(graves.count > 0 ? [`${region}: graves`] : []),
-        ...(state.values.graves.names('', 10).length !== graves.count ? [`${region}: miscounted graves`] : []),
         ...keys.flatMap((key) => {
           const value = state.read(key)?.value ?? null;
           return value !== null && isTombstone(value) ? [`${region}: tombstone of ${key}`] : [];
@@ -293,6 +295,7 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
     lossPerMille: below(2) * below(100),
     duplicatesPerMille: pick([0, 0, 100]),
     delayMsMax: pick([1, 5, 60]),
+    limits: seed % 2 === 0 ? { regionLogBytesMax: 100 } : {},
   });
   const keys = ['k1', 'k2'].slice(0, 1 + below(2));
   const story = new Story(world);
@@ -309,6 +312,7 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
   };
   const evict = (by: string, region: string): void => {
     world.ask(by, { kind: 'evictRegion', region: region as never });
+    story.evicted.add(region);
     story.note(by, `evicts ${region}`);
   };
   /** Groups that are cut off from each other. */
@@ -365,9 +369,9 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
     world.until(() => remains(world, keys).length === 0, 60_000, 'nothing is left');
   } catch (error) {
     const states = world.regions.map((region) => {
-      const { reseeding, regions } = header(world, region);
+      const { regions } = header(world, region);
       const out = [...regions.values()].filter((one) => one.outSince !== null).map((one) => one.region);
-      return `${region} reseeding ${JSON.stringify(reseeding)} out ${out.join()}`;
+      return `${region} out ${out.join()}`;
     });
     return [String(error), ...remains(world, keys), ...states, ...story.lines];
   }

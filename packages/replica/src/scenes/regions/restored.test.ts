@@ -2,7 +2,7 @@ import { partitionId, type RegionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import type { StateHeader } from '../../state/header.ts';
-import { addElement, del, elements, evict, hasRecord, header, only } from '../../testing/evictions.ts';
+import { addElement, del, elements, evict, hasRecord, only } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -70,7 +70,7 @@ describe('a region whose nodes were all put back to an old backup', () => {
   );
 });
 
-describe('a region whose nodes were all put back to a backup from before it was re-seeded', () => {
+describe('a region whose nodes were all put back to a backup from before it began another log', () => {
   const headers = (world: RegionsWorld, region: string): readonly StateHeader[] =>
     Array.from(world.world(region).replica('n1').partitionsForTests, ({ state }) => state.header);
   const origins = (world: RegionsWorld): readonly number[] => headers(world, 'r1').map(({ origin }) => origin);
@@ -78,11 +78,11 @@ describe('a region whose nodes were all put back to a backup from before it was 
     headers(world, at).every(({ regions }) => regions.get('r1' as RegionId)!.outSince === null);
   /** r1 writes none of these logs, and counts everywhere. */
   const isBackWithout = (world: RegionsWorld, logs: readonly number[]): boolean =>
-    headers(world, 'r1').every(({ reseeding, origin }) => reseeding === null && !logs.includes(origin)) &&
+    headers(world, 'r1').every(({ origin }) => !logs.includes(origin)) &&
     ['r2', 'r3'].every((region) => isIn(world, region));
 
-  /** r1 has all of its first log in the backup, is evicted and re-seeded, and writes on under another log. */
-  function reseeded(
+  /** r1 has all of its first log in the backup, loses its disks, and writes on under another log. */
+  function startedAnew(
     nodeCount = 1,
     partitionCount = 1,
   ): { world: RegionsWorld; first: readonly number[]; restore: () => void } {
@@ -97,10 +97,12 @@ describe('a region whose nodes were all put back to a backup from before it was 
     const backups = old.names.map((name) => [name, old.backup(name)] as const);
     only(world, 'r2r3');
     evict(world, 'r2', 'r1');
+    for (const name of old.names) old.wipe(name);
+    world.startRegion('r1');
     world.ask('r2', del('deleted'));
     world.run(1_000);
     world.heal();
-    world.until(() => isBackWithout(world, first) && world.isConverged(), 30_000, 're-seeded');
+    world.until(() => isBackWithout(world, first) && world.isConverged(), 30_000, 'it is back');
     world.ask('r1', set('later', '1'));
     world.ask('r3', set('changed', '2'));
     world.until(() => world.isConverged() && !hasRecord(world, 'r2', 'deleted'), 30_000, 'collection');
@@ -119,9 +121,9 @@ describe('a region whose nodes were all put back to a backup from before it was 
     [1, 2, 'among the others'],
     [1, 1, 'while it is alone'],
   ])(
-    '%i nodes, %i partitions: is re-seeded again by itself, put back %s (I9, I11, I12)',
+    '%i nodes, %i partitions: begins another one by itself, put back %s (I9, I11, I12)',
     (nodes, partitions, where) => {
-      const { world, first, restore } = reseeded(nodes, partitions);
+      const { world, first, restore } = startedAnew(nodes, partitions);
       const second = origins(world);
       if (where === 'while it is alone') only(world, 'r2r3');
       restore();
@@ -151,43 +153,8 @@ describe('a region whose nodes were all put back to a backup from before it was 
     },
   );
 
-  it('sees that it was put back from what others took as an offer, and loses nothing that it writes then (I12)', () => {
-    const world = new RegionsWorld({ nodes: [1, 1, 1], timing: { tombstoneKeepMs: 100 } });
-    world.awaitLeaders();
-    world.run(1_000);
-    world.ask('r1', set('kept', '1'));
-    world.until(() => world.isConverged());
-    world.run(1_000);
-    const first = origins(world);
-    const backup = world.world('r1').backup('n1');
-    // What it writes now is sent to nobody, and is offered when it comes back.
-    only(world, 'r2r3');
-    for (let i = 0; i < 5; i++) world.ask('r1', set(`unsent${i}`, '1'));
-    evict(world, 'r2', 'r1');
-    world.run(1_000);
-    world.heal();
-    world.until(() => isBackWithout(world, first) && world.isConverged(), 30_000, 're-seeded');
-    world.run(3_000);
-    world.world('r1').crash('n1');
-    world.world('r1').restore('n1', backup);
-    only(world, 'r2r3');
-    world.world('r1').start('n1');
-    world.until(() => {
-      const answer = world.ask('r1', set('new', 'mine'), { timeoutMs: 1_000 });
-      return answer.kind === 'key' && answer.outcome === 'applied';
-    });
-    world.heal();
-    world.until(() => isBackWithout(world, first) && world.isConverged(), 60_000, 'another log');
-    world.run(5_000);
-    for (const region of world.regions) {
-      expect([region, valueOf(world.ask(region, get('new')))]).toEqual([region, 'mine']);
-      for (let i = 0; i < 5; i++)
-        expect([region, valueOf(world.ask(region, get(`unsent${i}`)))]).toEqual([region, '1']);
-    }
-  });
-
   it('is not taken for one that is long on another log and of which old frames come, one by one or in a row', () => {
-    const { world, first } = reseeded();
+    const { world, first } = startedAnew();
     const before = origins(world);
     expect(before).not.toEqual(first);
     const old: LinkMessage = {
@@ -202,9 +169,7 @@ describe('a region whose nodes were all put back to a backup from before it was 
       nodes: [],
       regions: [],
     };
-    const late = [old, { ...old, reseedingFor: header(world, 'r1').reseededFor }].map((m) =>
-      encodeLinkFrame(partitionId(0), m),
-    );
+    const late = [encodeLinkFrame(partitionId(0), old)];
     const deliver = (): void => {
       for (const frame of late)
         world

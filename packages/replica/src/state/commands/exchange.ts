@@ -1,24 +1,40 @@
 import type { Changes } from '../machine.ts';
 import { bool, bytes, context, list, optional, record, region, stamp, text, valuesLayout } from '../record.ts';
-import type { AdoptedState, MergedValues, ReplacedValues } from '../region-changes.ts';
+import type { AdoptedState, JoinedValues, MergedValues, ReplacedValues } from '../region-changes.ts';
 import { positionListLayout } from '../region-log.ts';
 import { outLayout, positionsLayout } from '../region-record.ts';
 import { takenAwayLayout } from '../taken-away.ts';
+import { join, merge, replace } from '../exchanged.ts';
+import * as earlier from '../earlier-rule.ts';
 
 /** What comes by exchange of states. */
 export type ExchangeCommand =
+  | ({ readonly kind: 'joinValues' } & JoinedValues)
   | ({ readonly kind: 'mergeValues' } & MergedValues)
   | ({ readonly kind: 'replaceValues' } & ReplacedValues)
   | ({ readonly kind: 'adopt' } & AdoptedState);
 
+const valuesOrNone = list(record<JoinedValues['values'][number]>({ key: text, value: optional(bytes) }));
+
 export const exchange: Changes<ExchangeCommand> = {
+  joinValues: {
+    code: 47,
+    fields: {
+      region,
+      positions: positionsLayout,
+      context,
+      takenAway: takenAwayLayout,
+      collected: stamp,
+      values: valuesOrNone,
+    },
+    apply: join,
+  },
   mergeValues: {
     code: 18,
     fields: { region, positions: positionsLayout, values: valuesLayout },
-    apply({ regions, values, owns }, merged) {
+    apply(machine, merged) {
       // Asked for before this region was told that it is out; what it is given now is compared with what is there.
-      if (regions.isReplacing()) return;
-      for (const { key, value } of merged.values) if (owns(key)) values.mergeExchanged(key, value, merged);
+      if (!machine.regions.isReplacing()) merge(machine, merged);
     },
   },
   adopt: {
@@ -32,20 +48,24 @@ export const exchange: Changes<ExchangeCommand> = {
       replaces: bool,
       out: outLayout,
     },
-    apply: ({ regions }, adopted) => regions.adopt(adopted),
+    apply(machine, adopted) {
+      if (adopted.replaces) earlier.adopt(machine, adopted);
+      else machine.regions.adopt(adopted);
+    },
   },
   replaceValues: {
     code: 23,
     fields: {
       positions: positionsLayout,
       context,
-      values: list(record<ReplacedValues['values'][number]>({ key: text, value: optional(bytes) })),
+      values: valuesOrNone,
       graves: valuesLayout,
     },
-    apply({ header, regions, values, owns }, replaced) {
+    apply(machine, replaced) {
+      const { header, values } = machine;
       if (header.reseeding === null) return;
-      regions.replaces();
-      for (const { key, value } of replaced.values) if (owns(key)) values.replace(key, value, replaced);
+      header.reseeding = { ...header.reseeding, stage: 'replaces' };
+      replace(machine, replaced);
       values.graves.take(replaced.graves);
     },
   },

@@ -1,16 +1,27 @@
 import { replicaId, type ReplicaId } from '@skerry/base';
 import type { Changes } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text, type Field } from '../record.ts';
-import type { LogPiece, OwnEviction, RegionChange, Reports, ReseededRegion, SeedingRegion } from '../region-changes.ts';
+import type {
+  LogPiece,
+  NewLog,
+  OwnEviction,
+  RegionChange,
+  Reports,
+  ReseededRegion,
+  SeedingRegion,
+} from '../region-changes.ts';
 import { nodesLayout, reportLayout } from '../region-record.ts';
+import * as earlier from '../earlier-rule.ts';
 
 export type RegionCommand =
   /** Taken from the position that the state has. */
   | ({ readonly kind: 'remote' } & LogPiece)
   | ({ readonly kind: 'regionSet' } & RegionChange)
   | ({ readonly kind: 'retain' } & Reports)
+  | { readonly kind: 'goByNames' }
+  | ({ readonly kind: 'newLog' } & NewLog)
+  // The rest is for `earlier-rule.ts`.
   | ({ readonly kind: 'reseed' } & OwnEviction)
-  /** Entries of an ended log that its region had not sent: merged as late writes of this region. */
   | ({ readonly kind: 'offer' } & LogPiece)
   | ({ readonly kind: 'reseeded' } & ReseededRegion)
   | ({ readonly kind: 'seeding' } & SeedingRegion);
@@ -51,28 +62,37 @@ export const regions: Changes<RegionCommand> = {
     },
     apply: ({ regions: all }, reports) => all.retain(reports),
   },
+  goByNames: {
+    code: 46,
+    fields: {},
+    apply({ regions: all, outcome }) {
+      all.goByNames();
+      outcome.regionsChanged = true;
+    },
+  },
+  newLog: { code: 48, fields: { ended: replica, at: stamp }, apply: ({ regions: all }, log) => all.beginLog(log) },
   reseed: {
     code: 21,
     fields: { from: region, ended: replica, yields: bool, outSince: stamp },
-    apply: ({ regions: all }, eviction) => all.reseed(eviction),
+    apply: earlier.reseed,
   },
   offer: {
     code: 22,
     fields: logPiece,
-    apply({ regions: all, outcome }, piece) {
-      outcome.settled.push(...all.takeOffer(piece));
+    apply(machine, piece) {
+      machine.outcome.settled.push(...earlier.takeOffer(machine, piece));
     },
   },
   reseeded: {
     code: 24,
     fields: { region, outSince: stamp, origin: replica },
-    apply({ regions: all, outcome }, one) {
-      if (all.reseeded(one)) outcome.regionsChanged = true;
+    apply(machine, one) {
+      if (earlier.reseeded(machine, one)) machine.outcome.regionsChanged = true;
     },
   },
   seeding: {
     code: 25,
     fields: { region, outSince: stamp, ended: logOrNone },
-    apply: ({ regions: all }, one) => all.seeding(one),
+    apply: earlier.seeding,
   },
 };

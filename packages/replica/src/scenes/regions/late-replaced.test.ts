@@ -1,11 +1,11 @@
 import { utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation, ValueType } from '@skerry/api';
-import { addElement, del, elements, evict, hasRecord, header, only, update } from '../../testing/evictions.ts';
+import { addElement, del, elements, evict, hasRecord, header, meet, only, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-// Offers of writes that replaced one another. Executions that somebody found who had not seen the code.
+// Writes that replaced one another, and come back with evicted regions. Executions that somebody found who had not seen the code.
 
 function start(nodes: number[]): RegionsWorld {
   const world = new RegionsWorld({ nodes, timing: { tombstoneKeepMs: 100 } });
@@ -71,26 +71,29 @@ it.each<[string, ValueType, Operation, (context: string) => Operation]>([
     update('k', { type: 'document', action: 'change', bytes: x, operations: 1 }),
     (context) => update('k', { type: 'document', action: 'compact', bytes: x, operations: 1, context }),
   ],
-])('I11: an offer brings back nothing that was replaced by what was deleted: %s', (_, type, first, second) => {
-  const shown = shownAfter(type, (ask) => {
-    ask(first);
-    const read = type === 'register' ? null : ask({ kind: 'read', key: 'k', type, consistent: true });
-    const view = read?.kind === 'key' ? read.view : undefined;
-    ask(second(view !== undefined && 'context' in view ? view.context : ''));
-  });
-  expect(shown).toEqual([null, null, null]);
-});
+])(
+  'I11: a region that returns brings back nothing that was replaced by what was deleted: %s',
+  (_, type, first, second) => {
+    const shown = shownAfter(type, (ask) => {
+      ask(first);
+      const read = type === 'register' ? null : ask({ kind: 'read', key: 'k', type, consistent: true });
+      const view = read?.kind === 'key' ? read.view : undefined;
+      ask(second(view !== undefined && 'context' in view ? view.context : ''));
+    });
+    expect(shown).toEqual([null, null, null]);
+  },
+);
 
 /**
- * r3 and r4 are out. r4 sets `k`; r3 sees that, writes over it, and offers that to r1; r4 has not heard of it, and offers what it
- * wrote to r2. What is collected over there is later than all of that.
+ * r3 and r4 are out. r4 sets `k`; r3 sees that, writes over it, and comes back to r1; r4 has not heard of it, and comes
+ * back to r2. What is collected over there is later than all of that.
  */
 function meetsWhatCameAfter(after: Operation): RegionsWorld {
   const world = start([1, 1, 1, 1]);
   only(world, 'r3r4', 'r1r2');
   evict(world, 'r1', 'r3', 'r4');
   world.until(() => world.regions.slice(2).every((out) => header(world, 'r2').regions.get(out)!.outSince !== null));
-  const [l3, l4] = [header(world, 'r3').origin, header(world, 'r4').origin];
+  const l3 = header(world, 'r3').origin;
   world.passes = (_from, to, m) => !(to === 'r4' && m.kind === 'entries' && m.origin === l3);
   world.ask('r4', set('k', 'before'));
   world.until(() => valueOf(world.ask('r3', get('k'))) === 'before', 10_000, 'r3 has it');
@@ -98,10 +101,8 @@ function meetsWhatCameAfter(after: Operation): RegionsWorld {
   world.ask('r1', set('other', '1'));
   world.ask('r1', del('other'));
   world.until(() => ['r1', 'r2'].every((region) => !hasRecord(world, region, 'other')), 30_000, 'collected');
-  only(world, 'r1r3');
-  world.until(() => header(world, 'r3').reseeding === null && header(world, 'r3').origin !== l3, 30_000, 'r3 is back');
-  only(world, 'r2r4');
-  world.until(() => header(world, 'r4').reseeding === null && header(world, 'r4').origin !== l4, 30_000, 'r4 is back');
+  meet(world, 'r1', 'r3');
+  meet(world, 'r2', 'r4');
   world.passes = () => true;
   world.heal();
   world.until(() => world.isConverged(), 60_000, 'convergence');
@@ -110,8 +111,8 @@ function meetsWhatCameAfter(after: Operation): RegionsWorld {
 }
 
 it.each<[string, Operation, string | null]>([
-  ['I11: a register that is offered in one region is gone if its delete was offered in another', del('k'), null],
-  ['I12: a register that is offered in one region does not win over what replaced it in another', set('k', 'x'), 'x'],
+  ['I11: a register that comes back to one region is gone if its delete came back to another', del('k'), null],
+  ['I12: a register that comes back to one region does not win over what replaced it in another', set('k', 'x'), 'x'],
 ])('%s', (_, after, value) => {
   const world = meetsWhatCameAfter(after);
   for (const region of world.regions) {
@@ -121,9 +122,8 @@ it.each<[string, Operation, string | null]>([
   }
 });
 
-// The delete names the second add alone, which stands in the log of r3. That burns down, and every region that counts has it: r2
-// keeps it for r1 all the same, which is out.
-it('I11: an offer brings back nothing that was replaced by what was deleted, if the region that replaced it is gone', () => {
+// The delete names the second add alone, which stands in the log of r3. That burns down, and r2 keeps no log for r1.
+it('I11: a region that returns brings back nothing that was replaced by what was deleted, if the region that replaced it is gone', () => {
   const world = start([1, 1, 1]);
   only(world, 'r2r3');
   evict(world, 'r1', 'r2', 'r3');
@@ -153,14 +153,14 @@ it('I11: an offer brings back nothing that was replaced by what was deleted, if 
   for (const region of ['r1', 'r2']) expect([region, elements(world, region)]).toEqual([region, null]);
 });
 
-it('I12: an offered register is not lifted above what replaced it, where its key holds another type', () => {
+it('I12: a register that comes back is not lifted above what replaced it, where its key holds another type', () => {
   const world = start([1, 1, 1, 1]);
   // r2 hears of nothing, and makes the key as a set, later than all that follows.
   only(world, 'r1r3', 'r1r4', 'r3r4');
   world.ask('r1', set('k', 'd'));
   world.until(() => ['r3', 'r4'].every((region) => valueOf(world.ask(region, get('k'))) === 'd'), 10_000, 'd');
   only(world, 'r3r4');
-  const [l3, l4] = [header(world, 'r3').origin, header(world, 'r4').origin];
+  const l4 = header(world, 'r4').origin;
   world.passes = (_from, to, m) => !(to === 'r3' && m.kind === 'entries' && m.origin === l4);
   world.ask('r3', set('k', 'x'));
   world.until(() => valueOf(world.ask('r4', get('k'))) === 'x', 10_000, 'r4 has x');
@@ -171,10 +171,8 @@ it('I12: an offered register is not lifted above what replaced it, where its key
   world.run(2_000);
   evict(world, 'r1', 'r3', 'r4');
   world.run(2_000);
-  only(world, 'r1r3');
-  world.until(() => header(world, 'r3').reseeding === null && header(world, 'r3').origin !== l3, 30_000, 'r3 is back');
-  only(world, 'r2r4');
-  world.until(() => header(world, 'r4').reseeding === null && header(world, 'r4').origin !== l4, 30_000, 'r4 is back');
+  meet(world, 'r1', 'r3');
+  meet(world, 'r2', 'r4');
   world.passes = () => true;
   world.heal();
   world.until(() => world.isConverged(), 60_000, 'convergence');

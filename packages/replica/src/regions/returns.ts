@@ -1,0 +1,170 @@
+import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
+import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
+import type { PartitionCore } from '../group/core.ts';
+import { goesByNames, namesFeature } from '../state/features.ts';
+import { takenPositions } from '../state/region-log.ts';
+import type { RegionRecord } from '../state/region-record.ts';
+import type { Agreements } from './agreements.ts';
+import type { LinkMessage } from './link-message.ts';
+
+type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
+
+/** A region that lives stays evicted for so long: whoever asked for that hears that it is done, and all partitions follow. */
+const outMsMin = 1_000;
+/** A region whose positions stay fallen for so many retries was put back; after so many it is given a state, whatever it goes by. */
+const fallenRetries = 5;
+const fallenRetriesMax = 15;
+
+/**
+ * The leader's dealings with regions that come back: after an eviction, with empty disks, or put back to a backup. None of them stops
+ * writing, and none is given anything that others are not: it takes logs where they are kept, and joins states where they are not.
+ */
+export class Returns {
+  readonly #partition: PartitionCore;
+  readonly #agreements: Agreements;
+  readonly #send: (to: RegionId, message: LinkMessage) => void;
+  /** When an evicted region first said that it lives. */
+  readonly #back: Map<RegionId, { readonly evictedAt: Stamp; readonly sinceMs: number }> = new Map();
+  /** Since when a region has told of nothing but a log that it is not known by. */
+  readonly #newLogs: Map<RegionId, { readonly origin: ReplicaId; readonly sinceMs: number }> = new Map();
+  /** Since when a region has told of lower positions than it had reported. */
+  readonly #fallen: Map<RegionId, number> = new Map();
+  /** No other region can have more of the own log; null: this leader has not applied all that those before it wrote. */
+  #shown: number | null = null;
+  /** A log was replaced or put back, here or elsewhere. */
+  #isLogReplaced = false;
+  #setBacks = 0;
+
+  constructor(partition: PartitionCore, agreements: Agreements, send: (to: RegionId, message: LinkMessage) => void) {
+    this.#partition = partition;
+    this.#agreements = agreements;
+    this.#send = send;
+  }
+
+  /** How often it was seen that others know this region's log otherwise than it does itself. */
+  get setBackCount(): number {
+    return this.#setBacks;
+  }
+
+  /**
+   * The partition needs to go by names, and can. Not before it needs to: an older build could not read its log any more, and the way back
+   * from an upgrade would be closed.
+   */
+  get isToGoByNames(): boolean {
+    const { state, turn } = this.#partition;
+    const { header, regions } = state;
+    if (goesByNames(header)) return false;
+    const isNeeded =
+      this.#isLogReplaced || this.#agreements.goesByNames() || header.reseeding !== null || regions.out().length > 0;
+    return isNeeded && turn.regionKnows(namesFeature);
+  }
+
+  clear(): void {
+    this.#back.clear();
+    this.#newLogs.clear();
+    this.#fallen.clear();
+    this.#isLogReplaced = false;
+    this.#shown = null;
+  }
+
+  /** Others may come to have the own log as far as it goes now. */
+  shows(): void {
+    const { state, currentTerm } = this.#partition;
+    if (state.header.term === currentTerm) this.#shown = state.regions.applied(state.header.origin);
+  }
+
+  /** What earlier leaders wrote, they may have shown. */
+  tick(): void {
+    if (this.#shown === null) this.shows();
+  }
+
+  /**
+   * The region has less than it said it had. A leader that is catching up has; so has a region that is put back to a backup, which must
+   * not merge a state before it goes by names.
+   */
+  isFallen(region: RegionId): boolean {
+    const { now, options } = this.#partition.turn;
+    const sinceMs = this.#fallen.get(region);
+    if (sinceMs === undefined || this.#agreements.goesByNames(region)) return false;
+    return now.monoMs - sinceMs < fallenRetriesMax * options.timing.linkRetryMs;
+  }
+
+  #noteFall(region: RegionId, { positions }: Heartbeat): void {
+    const { state, turn } = this.#partition;
+    if (state.regions.isCovered(region, takenPositions(positions))) return void this.#fallen.delete(region);
+    const sinceMs = this.#fallen.get(region) ?? turn.now.monoMs;
+    this.#fallen.set(region, sinceMs);
+    this.#isLogReplaced ||= turn.now.monoMs - sinceMs >= fallenRetries * turn.options.timing.linkRetryMs;
+  }
+
+  /** Partition 0 of another region says whom it has evicted. */
+  heardOfRegions(from: RegionId, { regions }: Heartbeat): void {
+    const { state, turn } = this.#partition;
+    const own = regions.find(({ region }) => region === turn.options.region);
+    if (own?.evicted === true && goesByNames(state.header) && this.#agreements.goesByNames(from))
+      this.#send(from, { kind: 'back', evictedAt: own.changedAt });
+  }
+
+  /** A heartbeat would not do: it may be a late one of a region that has burned down. */
+  back({ region, urls, evicted, changedAt }: RegionRecord, evictedAt: Stamp): void {
+    const { state, proposals, turn } = this.#partition;
+    if (!evicted || !equalStamps(evictedAt, changedAt) || !goesByNames(state.header)) return;
+    const { monoMs } = turn.now;
+    const before = this.#back.get(region);
+    if (before === undefined || !equalStamps(before.evictedAt, evictedAt))
+      return void this.#back.set(region, { evictedAt, sinceMs: monoMs });
+    if (monoMs - before.sinceMs < outMsMin) return;
+    // Right after the eviction: a later one, of which this region has not heard, still counts.
+    const at = stampAfter(changedAt, 0, replicaId(0));
+    proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: at });
+  }
+
+  /**
+   * True if the heartbeat tells of the log that its region writes now. One that tells of an ended log is late, or the region was put back to
+   * a backup from before; it alone knows which, so it is told. Another log is believed when nothing else has been told for a while.
+   */
+  isCurrent({ region, report }: RegionRecord, heartbeat: Heartbeat): boolean {
+    const { state, turn } = this.#partition;
+    const { origin } = heartbeat;
+    if (report?.origin === origin) this.#noteFall(region, heartbeat);
+    const isByNames = goesByNames(state.header);
+    const isEnded = state.header.origins.get(origin)?.ended === true;
+    if (isEnded || report?.origin === origin || (report === null && !isByNames)) {
+      this.#newLogs.delete(region);
+      if (isEnded && this.#agreements.goesByNames(region)) this.#send(region, { kind: 'ended', origin });
+      this.#isLogReplaced ||= isEnded;
+      return !isEnded;
+    }
+    const { monoMs } = turn.now;
+    const told = this.#newLogs.get(region);
+    if (told?.origin !== origin) this.#newLogs.set(region, { origin, sinceMs: monoMs });
+    else if (monoMs - told.sinceMs >= turn.options.timing.linkRetryMs) {
+      this.#isLogReplaced = true;
+      return isByNames;
+    }
+    return false;
+  }
+
+  /**
+   * Nobody can have more of this region's log than it has shown. If somebody has `applied` more, all its nodes were put back to a backup,
+   * and what it writes would be taken for what is known.
+   */
+  isPutBack(origin: ReplicaId, applied: number): boolean {
+    const { header, regions } = this.#partition.state;
+    if (origin !== header.origin || applied <= (this.#shown ?? regions.applied(origin))) return false;
+    if (this.#shown !== null) this.ended(origin);
+    return true;
+  }
+
+  /** Others take nothing more of this log for new. */
+  ended(origin: ReplicaId): void {
+    const { state, proposals, turn } = this.#partition;
+    if (origin !== state.header.origin) return;
+    this.#isLogReplaced = true;
+    const commands = this.isToGoByNames ? [{ kind: 'goByNames' } as const] : [];
+    if (commands.length === 0 && !goesByNames(state.header)) return;
+    this.#setBacks++;
+    const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
+    proposals.proposeTogether([...commands, { kind: 'newLog', ended: origin, at }]);
+  }
+}

@@ -1,0 +1,131 @@
+import { partitionId, regionId, type NodeId } from '@skerry/base';
+import { expect, it } from 'vitest';
+import type { Operation } from '@skerry/api';
+import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
+import { goesByNames } from '../../state/features.ts';
+import { del, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
+import { RegionsWorld } from '../../testing/regions-world.ts';
+import { get, set, valueOf } from '../../testing/world.ts';
+
+const isEvicted = (world: RegionsWorld, at: string, region: string): boolean =>
+  header(world, at).regions.get(regionId(region))!.evicted;
+
+function deliver(world: RegionsWorld, { from, to }: { from: string; to: string }, message: LinkMessage): void {
+  const frame = encodeLinkFrame(partitionId(0), message);
+  world.world(to).linkEvent('n1', (replica, now) => replica.receiveFrame(regionId(from), frame, now));
+}
+
+function lock(world: RegionsWorld, region: string): void {
+  world.ask(region, { kind: 'leaseGrant', lease: 'l', ttlMs: 60_000, key: 'lock' });
+  world.ask(region, { ...set('lock', 'held'), lease: 'l' } as Operation);
+  world.until(() => world.regions.every((at) => hasRecord(world, at, 'lock')));
+}
+
+it('late heartbeats of a log without entries do not take the leases of the log that followed it', () => {
+  const world = new RegionsWorld({ nodes: [1, 1] });
+  let late: LinkMessage | undefined;
+  world.passes = (from, _to, message) => {
+    if (from === 'r2' && message.kind === 'heartbeat') late = message;
+    return true;
+  };
+  world.awaitLeaders();
+  world.ask('r1', set('k', '1'));
+  world.run(3_000);
+  world.world('r2').wipe('n1');
+  world.passes = () => true;
+  world.startRegion('r2');
+  world.run(6_000);
+  lock(world, 'r2');
+  world.run(2_000);
+  only(world);
+  for (let i = 0; i < 2; i++) {
+    deliver(world, { from: 'r2', to: 'r1' }, late!);
+    world.run(1_200);
+  }
+  healed(world);
+  expect(valueOf(world.ask('r2', get('lock')))).toBe('held');
+});
+
+it('a late heartbeat that tells of an eviction does not take leases that were granted after the return', () => {
+  const world = started(3);
+  let late: LinkMessage | undefined;
+  only(world, 'r1r2', 'r2r3');
+  world.passes = (from, _to, message) => {
+    if (from === 'r1' && message.kind === 'heartbeat' && message.regions.some(({ evicted }) => evicted)) late = message;
+    return true;
+  };
+  evict(world, 'r1', 'r2');
+  world.until(() => !isEvicted(world, 'r1', 'r2'), 10_000, 'it is back');
+  world.run(3_000);
+  lock(world, 'r2');
+  deliver(world, { from: 'r1', to: 'r3' }, late!);
+  world.run(500);
+  healed(world);
+  expect(valueOf(world.ask('r2', get('lock')))).toBe('held');
+});
+
+it('an eviction that was answered with done outlasts the news of an earlier return', () => {
+  const world = started(3);
+  only(world, 'r1r3');
+  evict(world, 'r1', 'r2');
+  world.until(() => isEvicted(world, 'r3', 'r2'));
+  only(world, 'r2r3');
+  world.until(() => !isEvicted(world, 'r3', 'r2'), 10_000, 'it is back at r3');
+  world.stopRegion('r2');
+  world.run(2_000);
+  expect(world.ask('r1', { kind: 'evictRegion', region: regionId('r2') })).toEqual({ kind: 'done' });
+  world.heal();
+  world.run(5_000);
+  expect(['r1', 'r3'].map((at) => isEvicted(world, at, 'r2'))).toEqual([true, true]);
+});
+
+it('no tombstone waits for a log of an evicted region of which nothing was applied', () => {
+  const world = new RegionsWorld({ nodes: [1, 1], timing: { tombstoneKeepMs: 100 }, limits: { regionLogBytesMax: 1 } });
+  world.awaitLeaders();
+  world.run(1_000);
+  only(world);
+  world.ask('r2', set('k', 'x'));
+  world.ask('r2', del('k'));
+  // More than one answer holds.
+  for (let i = 0; i < 8; i++) world.ask('r2', set(`large${i}`, 'v'.repeat(200_000)));
+  world.run(2_000);
+  world.passes = (_from, _to, message) => message.kind !== 'values' || message.values[0]?.key === 'k';
+  world.heal();
+  world.until(() => hasRecord(world, 'r1', 'k'), 20_000, 'the tombstone comes');
+  world.stopRegion('r2');
+  evict(world, 'r1', 'r2');
+  world.run(20_000);
+  expect(hasRecord(world, 'r1', 'k')).toBe(false);
+});
+
+it('a leader that was replaced while it stood still does not make a healthy cluster go by names', () => {
+  const world = started(2, { nodes: [3, 1] });
+  const r1 = world.world('r1');
+  const stale = r1.leader() as NodeId;
+  const other = r1.names.find((name) => name !== stale)!;
+  let heartbeat: LinkMessage | undefined;
+  world.passes = (from, _to, message) => {
+    if (from === 'r2' && message.kind === 'heartbeat') heartbeat = message;
+    return true;
+  };
+  const leads = (name: string): boolean => r1.isUp(name) && r1.replica(name).partitionsForTests[0]!.isLeader;
+  r1.pause(stale);
+  world.until(() => r1.names.some((name) => name !== stale && leads(name)));
+  world.ask('r1', set('k', 'x'), { node: other });
+  world.run(2_000);
+  const frame = encodeLinkFrame(partitionId(0), heartbeat!);
+  r1.linkEvent(stale, (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
+  r1.resume(stale);
+  world.run(2_000);
+  // Leaders restart until that node leads again.
+  for (let left = 20; !leads(stale); left--) {
+    expect(left).toBeGreaterThan(0);
+    const leader = r1.leader() as NodeId;
+    r1.crash(leader);
+    world.until(() => r1.names.some(leads));
+    r1.start(leader);
+    world.run(2_000);
+  }
+  world.run(3_000);
+  expect(world.regions.map((region) => goesByNames(header(world, region)))).toEqual([false, false]);
+});

@@ -1,0 +1,373 @@
+import { partitionId, regionId, utf8Encode } from '@skerry/base';
+import { describe, expect, it } from 'vitest';
+import type { Operation, ValueChange, ValueType } from '@skerry/api';
+import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
+import { features, goesByNames, namesFeature } from '../../state/features.ts';
+import {
+  addElement,
+  del,
+  elements,
+  evict,
+  hasRecord,
+  header,
+  healed,
+  meet,
+  only,
+  started,
+  update,
+} from '../../testing/evictions.ts';
+import type { RegionsWorld } from '../../testing/regions-world.ts';
+import { get, set, valueOf, versionIn } from '../../testing/world.ts';
+
+// A region that comes back joins: names remember, stamps choose.
+
+const count = (amount: number): Operation => update('k', { type: 'counter', action: 'add', amount });
+const shown = (world: RegionsWorld, key = 'k'): unknown[] =>
+  world.regions.map((region) => valueOf(world.ask(region, get(key))));
+const noLogs = { limits: { regionLogBytesMax: 1 } };
+
+function views(world: RegionsWorld, type: ValueType): unknown[] {
+  return world.regions.map((region) => {
+    const answer = world.ask(region, { kind: 'read', key: 'k', type, consistent: true });
+    return answer.kind === 'key' ? (answer.view ?? null) : answer;
+  });
+}
+
+function losers(world: RegionsWorld): unknown[] {
+  return world.regions.flatMap((region): unknown[] => {
+    const page = world.ask(region, { kind: 'conflicts', prefix: '', limit: 1_000 });
+    return page.kind === 'conflicts' ? page.entries.map(({ loser }) => loser) : [page];
+  });
+}
+
+/** r1 evicts r2, which is cut off and goes on with `meanwhile`; then r1 deletes `k`, and forgets that. */
+function deleteUnheard(world: RegionsWorld, meanwhile: readonly Operation[] = []): void {
+  world.until(() => world.isConverged());
+  only(world);
+  evict(world, 'r1', 'r2');
+  for (const operation of meanwhile) world.ask('r2', operation);
+  world.run(100);
+  world.ask('r1', del('k'));
+  world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'the delete is forgotten');
+  world.run(1_000);
+}
+
+describe.each([
+  ['with its log', {}],
+  ['without any log', noLogs],
+])('a region that returns %s', (_, options) => {
+  it.each<[string, ValueType, readonly ValueChange[]]>([
+    ['a set', 'set', [{ type: 'set', action: 'add', element: utf8Encode('x') }]],
+    [
+      'an empty set',
+      'set',
+      (['add', 'remove'] as const).map((action) => ({ type: 'set', action, element: utf8Encode('x') })),
+    ],
+    ['a flag that is off', 'flag', [{ type: 'flag', action: 'disable' }]],
+    ['a counter', 'counter', [2, 3].map((amount) => ({ type: 'counter', action: 'add', amount }))],
+    [
+      'a counter at zero',
+      'counter',
+      [
+        { type: 'counter', action: 'add', amount: 2 },
+        { type: 'counter', action: 'reset' },
+      ],
+    ],
+    ['a multi-value register', 'multiRegister', [{ type: 'multiRegister', value: utf8Encode('x'), context: null }]],
+    ['a document', 'document', [{ type: 'document', action: 'change', bytes: utf8Encode('x'), operations: 1 }]],
+  ])('I11: drops %s whose delete is forgotten', (_what, type, changes) => {
+    const world = started(2, options);
+    for (const change of changes) world.ask('r2', update('k', change));
+    deleteUnheard(world);
+    healed(world);
+    expect([views(world, type), losers(world)]).toEqual([[null, null], []]);
+  });
+
+  it('I11: drops a value whose delete is forgotten', () => {
+    const world = started(2, options);
+    world.ask('r2', set('k', 'x'));
+    deleteUnheard(world);
+    healed(world);
+    expect([shown(world), losers(world)]).toEqual([[null, null], []]);
+  });
+
+  it('brings what that delete had not seen, under the version that it was written with', () => {
+    const world = started(2, options);
+    world.ask('r2', set('k', 'x'));
+    deleteUnheard(world, [set('k', 'y')]);
+    const written = versionIn(world.ask('r2', get('k')));
+    healed(world);
+    expect([shown(world), versionIn(world.ask('r1', get('k')))]).toEqual([['y', 'y'], written]);
+  });
+
+  it('I11, I12: brings the element that it added to a set which was deleted, and no other', () => {
+    const world = started(2, options);
+    world.ask('r2', addElement('k', 'x'));
+    deleteUnheard(world, [addElement('k', 'y')]);
+    healed(world);
+    expect(world.regions.map((region) => elements(world, region))).toEqual([['y'], ['y']]);
+  });
+
+  it('I12: finds its change of a document that was deleted in a ledger', () => {
+    const world = started(2, options);
+    const change = (text: string): Operation =>
+      update('k', { type: 'document', action: 'change', bytes: utf8Encode(text), operations: 1 });
+    world.ask('r2', change('x'));
+    deleteUnheard(world, [change('y')]);
+    healed(world);
+    expect(views(world, 'document')).toEqual([null, null]);
+    expect(losers(world)).toContainEqual(expect.objectContaining({ type: 'document', chunks: [utf8Encode('y')] }));
+  });
+});
+
+describe('a counter that is deleted and forgotten, while an evicted region counts on', () => {
+  function counted(options = {}): RegionsWorld {
+    const world = started(2, options);
+    for (const amount of [2, 3]) world.ask('r2', count(amount));
+    deleteUnheard(world, [count(10), count(20)]);
+    healed(world);
+    return world;
+  }
+
+  it('has what was counted since, if the log of that is there', () => {
+    const world = counted();
+    expect([views(world, 'counter'), losers(world)]).toMatchObject([[{ total: '30' }, { total: '30' }], []]);
+  });
+
+  it('I11, I12: else goes to the ledger as a whole: a sum does not say which part of it was deleted', () => {
+    const world = counted(noLogs);
+    expect(views(world, 'counter')).toEqual([null, null]);
+    expect(losers(world)).toEqual([{ type: 'counter', total: '35' }]);
+  });
+});
+
+it('I9, I11, I12: two regions that evicted each other, wrote, deleted, and lost all logs are level after one exchange each', () => {
+  const world = started(2, noLogs);
+  const wanted = new Map<string, string | null>();
+  const write = (region: string, key: string, value: string | null): void => {
+    world.ask(region, value === null ? del(key) : set(key, value));
+    wanted.set(key, value);
+  };
+  for (let i = 0; i < 60; i++) write('r1', `old${i}`, '1');
+  world.until(() => world.isConverged());
+  only(world);
+  evict(world, 'r1', 'r2');
+  evict(world, 'r2', 'r1');
+  // A month by their clocks, of which each day is played for some moments.
+  for (let day = 0; day < 30; day++) {
+    for (const [side, region] of world.regions.entries()) {
+      world.world(region).setClock('n1', day * 86_400_000);
+      write(region, `old${2 * day + side}`, day % 3 === 0 ? 'changed' : null);
+      write(region, `${region}-${day}`, 'new');
+      if (day % 2 === 1) write(region, `${region}-${day - 1}`, null);
+    }
+    world.run(200);
+  }
+  const deleted = [...wanted].flatMap(([key, value]) => (value === null ? [key] : []));
+  world.until(() => deleted.every((key) => !hasRecord(world, 'r1', key) || !hasRecord(world, 'r2', key)));
+  const exchanges = (): unknown[] =>
+    world.regions.map((region) => world.world(region).replica('n1').partitionsForTests[0]!.links.exchange.doneCount);
+  const before = exchanges() as number[];
+  healed(world);
+  expect(exchanges()).toEqual(before.map((done) => done + 1));
+  for (const [key, value] of wanted) expect([key, ...shown(world, key)]).toEqual([key, value, value]);
+});
+
+it('I12: an older write loses against a delete that one region remembers, in all regions', () => {
+  const world = started(3);
+  only(world, 'r1r2');
+  world.ask('r3', set('k', 'older'));
+  world.run(100);
+  world.ask('r1', set('k', 'x'));
+  world.ask('r1', del('k'));
+  world.run(1_000);
+  only(world);
+  evict(world, 'r1', 'r3');
+  world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
+  meet(world, 'r1', 'r3');
+  expect(shown(world)).toEqual(['older', null, 'older']);
+  healed(world);
+  expect(shown(world)).toEqual([null, null, null]);
+  expect(losers(world)).toContainEqual({ type: 'register', value: utf8Encode('older') });
+});
+
+it('I11: an entry that comes while a state is taken does not bring what is deleted and forgotten in that state', () => {
+  const world = started(3);
+  only(world, 'r1r2');
+  world.ask('r2', set('k', 'x'));
+  world.until(() => hasRecord(world, 'r1', 'k'));
+  world.ask('r1', del('k'));
+  world.ask('r1', set('other', '1'));
+  world.run(1_000);
+  // r2 does not hear of the eviction, and keeps its log for r3.
+  only(world);
+  evict(world, 'r1', 'r3');
+  world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
+  let isAsked = false;
+  let isHeld = true;
+  world.passes = (_from, to, message) => {
+    const { kind } = message;
+    if (kind === 'entries') return message.region !== 'r1';
+    isAsked ||= kind === 'valuesAsk';
+    // So r3 turns to r2 for its log.
+    if (kind === 'trimmed') return !isAsked;
+    if (kind === 'digestsAsk') return to === 'r1';
+    return kind !== 'valuesAsk' || !isHeld;
+  };
+  only(world, 'r1r3');
+  world.until(() => isAsked, 20_000, 'the page of k is through');
+  only(world, 'r1r3', 'r2r3');
+  world.run(6_000);
+  // Or they would see that they differ, and compare once more.
+  world.passes = (_from, _to, { kind }) => kind !== 'digestsAsk' && kind !== 'entries';
+  isHeld = false;
+  world.until(() => hasRecord(world, 'r3', 'other'), 20_000, 'the state is taken');
+  world.run(1_000);
+  expect(valueOf(world.ask('r3', get('k')))).toBeNull();
+});
+
+it('a region that returns takes every consistent write meanwhile', () => {
+  const world = started(2);
+  world.ask('r1', set('k', 'x'));
+  deleteUnheard(world);
+  world.heal();
+  for (let i = 0; hasRecord(world, 'r2', 'k'); i++) {
+    expect(i).toBeLessThan(1_000);
+    expect(world.ask('r2', set('mine', `${i}`), { timeoutMs: 50 })).toMatchObject({ outcome: 'applied' });
+    world.run(10);
+  }
+});
+
+describe('a region that has burned down and is evicted', () => {
+  it('is kept no log and no tombstone', () => {
+    const world = started(3);
+    world.stopRegion('r3');
+    evict(world, 'r1', 'r3');
+    world.ask('r1', set('k', 'x'));
+    world.ask('r2', del('by-r3'));
+    const isTidy = (region: string): boolean => {
+      const { origins, graves } = header(world, region);
+      return (
+        !hasRecord(world, region, 'by-r3') &&
+        graves.count === 0 &&
+        [...origins.values()].every(({ bytes }) => bytes === 0)
+      );
+    };
+    world.until(() => isTidy('r1') && isTidy('r2'), 10_000, 'nothing is kept');
+  });
+
+  it('does not come back by late frames, be they of an earlier return', () => {
+    const world = started(2);
+    const said: LinkMessage[] = [];
+    world.passes = (from, _to, message) => from !== 'r2' || said.push(message) > 0;
+    evict(world, 'r1', 'r2');
+    world.until(() => !header(world, 'r1').regions.get(regionId('r2'))!.evicted, 10_000, 'it is back');
+    expect(said.map(({ kind }) => kind)).toContain('back');
+    world.stopRegion('r2');
+    evict(world, 'r1', 'r2');
+    for (const message of [...said, ...said]) {
+      const frame = encodeLinkFrame(partitionId(0), message);
+      world.world('r1').linkEvent('n1' as never, (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
+      world.run(100);
+    }
+    expect(header(world, 'r1').regions.get(regionId('r2'))).toMatchObject({ evicted: true });
+  });
+
+  it('keeps no tombstone waiting for entries of it that nobody has', () => {
+    const world = started(2, noLogs);
+    world.ask('r2', set('k', 'x'));
+    world.until(() => world.isConverged());
+    only(world);
+    world.ask('r2', del('k'));
+    world.run(1_000);
+    // The tombstone comes with a later position than the exchange began at.
+    let isTold = false;
+    let isHeld = true;
+    world.passes = (_from, to, { kind }) => {
+      isTold ||= to === 'r1' && kind === 'digests';
+      return kind === 'keysAsk' ? !isHeld : kind !== 'entries' && (!isTold || kind !== 'trimmed');
+    };
+    world.heal();
+    world.until(() => isTold, 10_000, 'the exchange begins');
+    world.ask('r2', set('more', '1'));
+    isHeld = false;
+    world.until(() => valueOf(world.ask('r1', get('k'))) === null, 10_000, 'the tombstone comes');
+    world.stopRegion('r2');
+    world.run(3_000);
+    expect(hasRecord(world, 'r1', 'k')).toBe(true);
+    evict(world, 'r1', 'r2');
+    world.until(() => !hasRecord(world, 'r1', 'k'), 10_000, 'the tombstone goes');
+  });
+});
+
+describe('beside earlier builds', () => {
+  const earlier = features.filter((feature) => feature !== namesFeature);
+
+  it('regions that were never evicted write nothing that those cannot read, though they compare states', () => {
+    const world = started(2, noLogs);
+    only(world);
+    for (const region of world.regions) world.ask(region, set(`apart-${region}`, '1'));
+    world.run(1_000);
+    healed(world);
+    expect(world.world('r1').replica('n1').partitionsForTests[0]!.links.exchange.doneCount).toBeGreaterThan(0);
+    expect(world.regions.map((region) => goesByNames(header(world, region)))).toEqual([false, false]);
+  });
+
+  it.each(['r1', 'r2'])('an evicted region comes back once all nodes of %s are upgraded', (late) => {
+    let isUpgraded = false;
+    const world = started(2, {
+      nodes: [2, 2],
+      featuresOf: (region) => (region === late && !isUpgraded ? earlier : features),
+    });
+    world.ask('r1', set('k', 'x'));
+    deleteUnheard(world, [set('mine', 'y')]);
+    world.heal();
+    world.run(5_000);
+    expect([goesByNames(header(world, late)), shown(world, 'mine')]).toEqual([false, [null, 'y']]);
+    isUpgraded = true;
+    world.stopRegion(late);
+    world.startRegion(late);
+    healed(world);
+    expect([shown(world), shown(world, 'mine')]).toEqual([
+      [null, null],
+      ['y', 'y'],
+    ]);
+  });
+
+  it.each(['waits', 'replaces'] as const)(
+    'a re-seeding that such a leader left where it %s ends by a join',
+    (stage) => {
+      const world = started(3);
+      world.ask('r1', set('k', 'x'));
+      world.until(() => world.isConverged());
+      only(world, 'r2r3');
+      world.ask('r3', set('third', 'z'));
+      world.ask('r2', set('mine', 'y'));
+      world.ask('r3', del('by-r3'));
+      world.until(() => hasRecord(world, 'r2', 'third'));
+      world.run(1_000);
+      only(world);
+      evict(world, 'r1', 'r2', 'r3');
+      world.ask('r1', del('k'));
+      world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
+      const { origin, context, clock } = header(world, 'r2');
+      const values = [{ key: 'third', value: null }];
+      // r2 has taken a page of r1, which lacks what r3 wrote, and has forgotten later deletes.
+      world
+        .world('r2')
+        .replica('n1')
+        .partitionsForTests[0]!.proposals.proposeTogether([
+          { kind: 'reseed', from: regionId('r1'), ended: origin, outSince: clock, yields: false },
+          ...(stage === 'waits'
+            ? []
+            : [{ kind: 'replaceValues', positions: new Map(), context, values, graves: [] } as const]),
+        ]);
+      header(world, 'r2').collected = clock;
+      world.until(() => header(world, 'r2').origin !== origin);
+      expect(header(world, 'r2').reseeding?.stage).toBe(stage);
+      healed(world);
+      expect(['k', 'mine', 'third'].map((key) => shown(world, key)[0])).toEqual([null, 'y', 'z']);
+      expect(world.ask('r2', set('again', '1'))).toMatchObject({ outcome: 'applied' });
+    },
+  );
+});

@@ -1,0 +1,80 @@
+import type { Facts, History } from '@skerry/checkers';
+import type { Committed } from './observer.ts';
+import type { System } from './system.ts';
+import type { RunViolation } from './violation.ts';
+import type { World } from './world.ts';
+
+/**
+ * Keys at which an older write of an evicted region came after a delete was forgotten, with the version that it fell from. Stamps did not
+ * choose there (docs/limits.md): that is all that an eviction excuses.
+ */
+export type Fallen = ReadonlyMap<string, string>;
+
+export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>): Fallen {
+  const late = new Set(worlds.flatMap(({ region, index }) => (evicted.has(region) ? [index] : [])));
+  const fallen = new Map<string, string>();
+  for (const { observer } of worlds) {
+    const highest = new Map<string, string>();
+    for (const { key, version, value, home } of observer.committed) {
+      const before = highest.get(key) ?? '';
+      if (version > before) highest.set(key, version);
+      else if (version < before && value !== null && late.has(home) && before > (fallen.get(key) ?? ''))
+        fallen.set(key, before);
+    }
+  }
+  return fallen;
+}
+
+/** Writes that are later than what fell need not be what is there in the end, and reads of the key say nothing by their versions. */
+export function withoutFallen({ reads, writes }: Facts, fallen: Fallen): Facts {
+  return {
+    reads: reads.filter(({ key }) => !fallen.has(key)),
+    writes: writes.map((write) => {
+      const from = fallen.get(write.key);
+      if (from === undefined || write.outcome === 'noEffect' || (write.version ?? '') > from) return write;
+      return { ...write, outcome: 'undecided', version: undefined, acknowledgedAt: Number.POSITIVE_INFINITY };
+    }),
+  };
+}
+
+export function withoutVersionsOf({ initial, events }: History, fallen: Fallen): History {
+  if (fallen.size === 0) return { initial, events };
+  const calls = new Set(
+    events.flatMap((event) => (event.kind === 'invoke' && fallen.has(event.input.key) ? [event.call] : [])),
+  );
+  return {
+    initial,
+    events: events.map((event) =>
+      event.kind === 'ok' && calls.has(event.call)
+        ? { ...event, output: { ...event.output, version: undefined } }
+        : event,
+    ),
+  };
+}
+
+/** I11 by names: a write that a region has shown, and then no more, never shows there again. */
+export function judgeGone({ region, observer }: World, isJudged: (key: string) => boolean): RunViolation[] {
+  const shown = new Map<string, Committed>();
+  const gone = new Set<string>();
+  return observer.committed.flatMap((change): RunViolation[] => {
+    const { key, value, version } = change;
+    const before = shown.get(key);
+    shown.set(key, change);
+    if (before?.value === value || !isJudged(key)) return [];
+    if (before !== undefined && before.value !== null) gone.add(`${key} ${before.value} ${before.version}`);
+    if (value === null || !gone.has(`${key} ${value} ${version}`)) return [];
+    return [{ invariant: 'I11', message: `${key}=${value} @${version} was gone in ${region}, and is back` }];
+  });
+}
+
+/** A region that has kept its disks is never taken for one that was put back to a backup: it would lose its leases. */
+export function judgeLogs({ region, machines, plan }: World): RunViolation[] {
+  if (plan.faults.has('disksLost') || plan.faults.has('wipe')) return [];
+  const states = [...machines.values()].flatMap(
+    ({ replica }) => replica?.partitionsForTests.map(({ state }) => state) ?? [],
+  );
+  const isRenamed = states.some(
+    ({ header }) => [...header.origins.values()].filter((log) => log.region === region).length > 1,
+  );
+  return isRenamed ? [{ invariant: 'I10', message: `${region} has begun a second log` }] : [];
+}
