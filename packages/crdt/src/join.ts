@@ -1,6 +1,6 @@
 import type { CausalContext } from './context.ts';
 import { equalDots, type Dot } from './dot.ts';
-import { compareStamps, type Stamp } from './stamp.ts';
+import { compareStamps, equalStamps, type Stamp } from './stamp.ts';
 import type { RegisterState } from './types/register.ts';
 import { describe, type Part } from './types/registry.ts';
 import { isLiving, mergeValues, partOf, valueStamp, type Discarded, type Value } from './value.ts';
@@ -73,7 +73,9 @@ function leftBy(other: Side, side: Side, joining: Joining): Value | null {
 function isGone(register: RegisterState, side: Side, other: Side): boolean {
   if (register.value === null || !other.seen.has(register.dot)) return false;
   const theirs = partOf(other.value, 'register');
-  if (theirs !== null && equalDots(theirs.dot, register.dot)) return false;
+  // It came there when it was gone already, and only took away what it had replaced.
+  if (theirs !== null && equalDots(theirs.dot, register.dot))
+    return theirs.value === null && equalStamps(theirs.stamp, register.stamp);
   if (theirs !== null && compareStamps(theirs.stamp, register.stamp) > 0) return isGone(theirs, other, side);
   return mayBeForgotten(register, other.collected);
 }

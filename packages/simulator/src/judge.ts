@@ -96,7 +96,10 @@ export function judge(system: System, journal: Journal): Verdict {
   );
   violations.push(
     ...checkAppliedOnce(
-      committed.map((change): VersionRecord => ({ ...change, observer: `the log at ${change.index}` })),
+      // A write that comes when it is deleted already takes away what it had replaced, under its own version.
+      committed
+        .filter(({ value }) => value !== null || system.evicted.size === 0)
+        .map((change): VersionRecord => ({ ...change, observer: `the log at ${change.index}` })),
     ),
   );
 

@@ -17,4 +17,6 @@ export interface Shared {
   readonly regionLogs: RegionLogChecker;
   /** Regions that may show parts of others' transactions: they take values by comparing states, or one of them was evicted. */
   readonly inParts: Set<RegionId>;
+  /** Regions that were evicted at some time: others end their leases. */
+  readonly evicted: ReadonlySet<RegionId>;
 }

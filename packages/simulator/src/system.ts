@@ -44,6 +44,7 @@ export class System {
       position,
       regionLogs: new RegionLogChecker(),
       inParts: new Set(),
+      evicted: this.evicted,
     };
     const names = [...Array(plan.others.length + 1).keys()].map((index) => regionId(`r${index + 1}`));
     this.worlds = names.map(

@@ -67,6 +67,7 @@ export class World {
   readonly observer: Observer;
   readonly sometimes: Sometimes;
   readonly inParts: Shared['inParts'];
+  readonly evicted: Shared['evicted'];
   readonly random: SeededRandom;
   /** Nodes that are members of the region, or shall be when the change under way is done. */
   readonly members: Set<NodeId>;
@@ -94,6 +95,7 @@ export class World {
     this.trace = shared.trace;
     this.sometimes = shared.sometimes;
     this.inParts = shared.inParts;
+    this.evicted = shared.evicted;
     this.observer = new Observer(plan, shared);
     this.#clientNet = random.fork();
     const members = Array.from({ length: plan.nodeCount }, (_, i) => nodeName(index, i + 1));

@@ -45,7 +45,7 @@ export function holdLease(client: Caller): void {
     client.write(key, { kind: 'set', key, value: utf8Encode(value), consistent: true, lease }, (set) => {
       if (!isApplied(set)) return;
       read((found) => {
-        if (found === null && world.queue.nowMs < endsMs)
+        if (found === null && world.queue.nowMs < endsMs && !world.evicted.has(world.region))
           load.onAnomaly('lease', `${key} was gone ${endsMs - world.queue.nowMs} ms before its lease could end`);
         if (found === null) world.sometimes.saw('lease expired');
         if (found !== null && randomChance(random, 0.3)) revoke();

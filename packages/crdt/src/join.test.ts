@@ -1,0 +1,73 @@
+import { replicaId } from '@skerry/base';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { CausalContext, joinValues, stampZero, type RegisterState, type Side } from './index.ts';
+
+const replica = replicaId(1);
+
+/** The n-th write, which is the n-th by its stamp, too; or what is left of it. */
+function write(n: number, isAlive = true): RegisterState {
+  const value = isAlive ? Uint8Array.of(n) : null;
+  return {
+    type: 'register',
+    dot: { replica, sequence: n },
+    stamp: { wallMs: n, counter: 0, replica },
+    value,
+    replaces: null,
+  };
+}
+
+function side(holds: RegisterState | null, saw: readonly number[], collectedMs = 100): Side {
+  const dots = [...saw.map((sequence) => ({ replica, sequence })), ...(holds === null ? [] : [holds.dot])];
+  return {
+    value: holds && { parts: [holds] },
+    seen: CausalContext.of(dots),
+    collected: { ...stampZero, wallMs: collectedMs },
+  };
+}
+
+const shown = (a: Side, b: Side): number | null => {
+  const [part] = joinValues(a, b).state?.parts ?? [];
+  return part?.type === 'register' ? (part.value?.[0] ?? null) : null;
+};
+
+it.each<[string, Side, Side, number | null]>([
+  ['stays where the other side has never seen it', side(write(1), []), side(null, []), 1],
+  ['goes where the other side has seen it and holds nothing', side(write(1), []), side(null, [1]), null],
+  [
+    'stays where no forgotten delete is late enough: its name was used twice',
+    side(write(5), []),
+    side(null, [5], 4),
+    5,
+  ],
+  [
+    'gives way to an older one that the other side took after it had deleted this',
+    side(write(5), []),
+    side(write(2), [5]),
+    2,
+  ],
+  ['loses against a delete that is remembered', side(write(2), [5]), side(write(5, false), []), null],
+  ['goes with the one that overwrote it', side(write(2), [5]), side(write(5), [2], 0), null],
+  [
+    'goes where only what it took away took effect, under its name',
+    side(write(2), []),
+    side(write(2, false), []),
+    null,
+  ],
+])('a register %s', (_, a, b, wanted) => {
+  expect([shown(a, b), shown(b, a)]).toEqual([wanted, wanted]);
+});
+
+it('both sides come to the same register, and to none that the other has seen go', () => {
+  const number = fc.integer({ min: 1, max: 5 });
+  const sides = fc
+    .tuple(fc.option(number), fc.boolean(), fc.array(number))
+    .map(([n, isAlive, saw]) => side(n === null ? null : write(n, isAlive), saw));
+  const property = fc.property(sides, sides, (a, b) => {
+    const n = shown(a, b);
+    expect(shown(b, a)).toBe(n);
+    for (const one of n === null ? [] : [a, b])
+      if (one.seen.has({ replica, sequence: n! })) expect(one.value?.parts).toEqual([write(n!)]);
+  });
+  fc.assert(property, { seed: 1, numRuns: 2_000 });
+});
