@@ -164,9 +164,25 @@ export class Admin {
   }
 
   request(operation: AdminOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
-    return operation.kind === 'changeMembers'
-      ? this.#changeMembers(operation, timeoutMs, asking)
-      : this.#transfer(operation, timeoutMs, asking);
+    if (operation.kind === 'transferLeadership') return this.#transfer(operation, timeoutMs, asking);
+    const refusal = this.#changeMembers(operation, timeoutMs, asking);
+    if (refusal === null) return null;
+    // This node may lag, or have just started; and a client that repeats a removal takes MEMBER_UNKNOWN for its success.
+    const startMs = this.#turn.now.monoMs;
+    let isJudged = false;
+    const serve = (): void => {
+      isJudged = true;
+      const leftMs = timeoutMs === null ? null : timeoutMs - (this.#turn.now.monoMs - startMs);
+      const confirmed = asking.isOpen() ? this.#changeMembers(operation, leftMs, asking) : null;
+      if (confirmed !== null) asking.answer({ kind: 'error', ...confirmed });
+    };
+    this.#partitions[0]?.linearize({ serve, isOpen: asking.isOpen });
+    if (timeoutMs !== null)
+      this.#turn.at(startMs + timeoutMs, () => {
+        if (!isJudged)
+          asking.answer({ kind: 'error', code: 'NO_LEADER', detail: 'nobody could tell who the members are' });
+      });
+    return null;
   }
 
   status(): NodeStatus {

@@ -26,3 +26,21 @@ it('a node that leads nothing refuses to hand over to a stranger, too', () => {
   const answer = world.settle(world.call(follower, { kind: 'transferLeadership', partition: null, to: nodeId('n9') }));
   expect(answer).toMatchObject({ kind: 'error', code: 'MEMBER_UNKNOWN' });
 });
+
+it('a node that has not heard of a member does not say that it is none', () => {
+  const world = new World({});
+  const leader = world.awaitLeader();
+  const lagging = world.names.find((name) => name !== leader)!;
+  world.run(500);
+  world.passes = (_from, to) => to !== lagging;
+  const n4 = { node: nodeId('n4'), replica: null, learner: true, peerUrl: '', clientUrl: '', adminUrl: '' };
+  expect(world.settle(world.call(leader, { kind: 'changeMembers', add: [n4], remove: [] }))).toEqual({ kind: 'done' });
+  // A client that repeats a removal takes that answer for its success.
+  const call = world.call(lagging, { kind: 'changeMembers', add: [], remove: [n4.node] });
+  world.run(100);
+  expect(call.answer).toBeUndefined();
+  world.passes = () => true;
+  expect(world.settle(call)).toEqual({ kind: 'done' });
+  const again = world.call(lagging, { kind: 'changeMembers', add: [], remove: [n4.node] });
+  expect(world.settle(again)).toMatchObject({ kind: 'error', code: 'MEMBER_UNKNOWN' });
+});
