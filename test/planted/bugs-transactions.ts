@@ -32,8 +32,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/commands/spanning.ts',
-        find: 'if (session === null || isOver(session, id)) {',
-        replace: 'if (session === null || (isOver(session, id) && here !== txn.home)) {',
+        find: 'if (session === null || isOver(session, id) || (here',
+        replace: 'if (session === null || (isOver(session, id) && here !== txn.home) || (here',
       },
     ],
     bench: bank,
