@@ -21,6 +21,7 @@ it('the log of a region that an earlier build re-seeded comes to the same record
   const kinds = new Set<string>();
   for (const [term, data] of entries) {
     if (data === '') {
+      // An entry without commands, as a new leader writes one.
       state.skip(state.applied + 1, term, null);
       continue;
     }

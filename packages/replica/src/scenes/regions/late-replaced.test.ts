@@ -1,28 +1,29 @@
 import { utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation, ValueType } from '@skerry/api';
-import { addElement, del, elements, evict, hasRecord, header, meet, only, update } from '../../testing/evictions.ts';
-import { RegionsWorld } from '../../testing/regions-world.ts';
+import {
+  addElement,
+  del,
+  elements,
+  evict,
+  hasRecord,
+  header,
+  meet,
+  only,
+  started,
+  update,
+} from '../../testing/evictions.ts';
+import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
 // Writes that replaced one another, and come back with evicted regions. Executions that somebody found who had not seen the code.
-
-function start(nodes: number[]): RegionsWorld {
-  const world = new RegionsWorld({ nodes, timing: { tombstoneKeepMs: 100 } });
-  world.awaitLeaders();
-  world.run(1_000);
-  for (const region of world.regions) world.ask(region, set(`by-${region}`, '1'));
-  world.until(() => world.isConverged());
-  world.run(1_000);
-  return world;
-}
 
 /**
  * r3 writes to `k`; r2 sees that and deletes `k`; r1, which lacks what r3 wrote, has the delete and forgets it. Then r3 comes back
  * to r1 from an eviction. Answers what the regions show.
  */
 function shownAfter(type: ValueType, write: (ask: (operation: Operation) => ReturnType<RegionsWorld['ask']>) => void) {
-  const world = start([1, 1, 1]);
+  const world = started(3);
   world.cut('r1', 'r3');
   const l3 = header(world, 'r3').origin;
   world.passes = (from, to, m) => !(from === 'r2' && to === 'r1' && m.kind === 'entries' && m.origin === l3);
@@ -89,7 +90,7 @@ it.each<[string, ValueType, Operation, (context: string) => Operation]>([
  * back to r2. What is collected over there is later than all of that.
  */
 function meetsWhatCameAfter(after: Operation): RegionsWorld {
-  const world = start([1, 1, 1, 1]);
+  const world = started(4);
   only(world, 'r3r4', 'r1r2');
   evict(world, 'r1', 'r3', 'r4');
   world.until(() => world.regions.slice(2).every((out) => header(world, 'r2').regions.get(out)!.outSince !== null));
@@ -124,7 +125,7 @@ it.each<[string, Operation, string | null]>([
 
 // The delete names the second add alone, which stands in the log of r3. That burns down, and r2 keeps no log for r1.
 it('I11: a region that returns brings back nothing that was replaced by what was deleted, if the region that replaced it is gone', () => {
-  const world = start([1, 1, 1]);
+  const world = started(3);
   only(world, 'r2r3');
   evict(world, 'r1', 'r2', 'r3');
   evict(world, 'r2', 'r1');
@@ -154,7 +155,7 @@ it('I11: a region that returns brings back nothing that was replaced by what was
 });
 
 it('I12: a register that comes back is not lifted above what replaced it, where its key holds another type', () => {
-  const world = start([1, 1, 1, 1]);
+  const world = started(4);
   // r2 hears of nothing, and makes the key as a set, later than all that follows.
   only(world, 'r1r3', 'r1r4', 'r3r4');
   world.ask('r1', set('k', 'd'));
