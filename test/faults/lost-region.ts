@@ -1,11 +1,12 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { withCluster, type Cluster } from './lib/cluster.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
+import type { Region } from './lib/region.ts';
 import { allRegionsProblems } from './lib/regions-alike.ts';
 import type { Scenario } from './lib/scenario.ts';
 import { pause, until } from './lib/until.ts';
 
-const trials = 6;
+const trials = 8;
 const tombstoneKeepMs = 500;
 
 /** FAULTS F15: what was deleted meanwhile does not come back with it (I11). */
@@ -20,7 +21,7 @@ export const lostRegion: Scenario = {
         {
           hurts: hurtsOf(cluster),
           afterwards: (prefix) => allRegionsProblems(cluster, prefix),
-          wanted: ['back from a backup', 'evicted and back'],
+          wanted: ['back from a backup', 'told of its backup', 'evicted and back'],
         },
         { ...context, fullTrials: trials },
       ),
@@ -65,22 +66,76 @@ function hurtsOf(cluster: Cluster): Hurt[] {
       lastsMs: 500,
       make: async ({ sometimes, callers }) => {
         await stopAll();
-        for (const { dataFolder } of away.nodes) cpSync(dataFolder, `${dataFolder}.backup`, { recursive: true });
+        backUp(away);
         await startAll();
         const { calls } = callers;
         await until('calls beyond the backup', () => callers.calls > calls + 500);
         await pause(2 * tombstoneKeepMs);
         await stopAll();
-        for (const { dataFolder } of away.nodes) {
-          rmSync(dataFolder, { recursive: true });
-          cpSync(`${dataFolder}.backup`, dataFolder, { recursive: true });
-          rmSync(`${dataFolder}.backup`, { recursive: true });
-        }
+        putBack(away);
         return async () => {
           await startAll();
           sometimes('back from a backup');
         };
       },
     },
+    restoredAndTold(cluster),
   ];
+}
+
+/** It writes before it hears of the other region, which has what it wrote after the backup. */
+function restoredAndTold(cluster: Cluster): Hurt {
+  const away = cluster.region(1);
+  let count = 0;
+  const restart = async (meanwhile: () => void, args: readonly string[] = []): Promise<void> => {
+    await Promise.all(away.nodes.map((node) => node.stop()));
+    meanwhile();
+    for (const node of away.nodes) node.start({ args });
+    await away.ready();
+  };
+  const add = async (key: string, element: string): Promise<void> => {
+    const db = await away.client(away.nodes, { failover: false });
+    await db.setOf(key).add(element);
+    await db.setOf(key).add(`${element}, without a quorum`, { consistent: false });
+    await db.close();
+  };
+  return {
+    name: 'restored, and started with --restored',
+    lastsMs: 500,
+    make: async ({ sometimes, problem }) => {
+      const key = `restored/${++count}`;
+      const isAt = async (region: Region, size: number): Promise<boolean> => {
+        const db = await region.client(region.nodes, { failover: false });
+        const { value } = await db.setOf(key).values();
+        await db.close();
+        return value?.length === size;
+      };
+      await restart(() => backUp(away));
+      await add(key, 'before');
+      await until('the other region to have it', () => isAt(cluster.region(0), 2));
+      await cluster.isolate(away);
+      await restart(() => putBack(away), ['--restored']);
+      await add(key, 'after');
+      return async () => {
+        await cluster.heal();
+        await cluster.joined();
+        for (const region of cluster.regions)
+          await until(`all four elements in ${region.name}`, () => isAt(region, 4)).catch((error: Error) =>
+            problem(error.message),
+          );
+        sometimes('told of its backup');
+      };
+    },
+  };
+}
+
+function backUp({ nodes }: Region): void {
+  for (const { dataFolder } of nodes) cpSync(dataFolder, `${dataFolder}.backup`, { recursive: true });
+}
+
+function putBack({ nodes }: Region): void {
+  for (const { dataFolder } of nodes) {
+    rmSync(dataFolder, { recursive: true });
+    renameSync(`${dataFolder}.backup`, dataFolder);
+  }
 }

@@ -71,6 +71,11 @@ export class CausalContext {
     return this.#seen.get(replica)?.prefixFrom(1) ?? 0;
   }
 
+  /** The highest sequence of a replica, whatever is missing below it; 0 if there is none. */
+  lastOf(replica: ReplicaId): number {
+    return this.#seen.get(replica)?.last ?? 0;
+  }
+
   /** The exceptions of a replica: dots above its contiguous prefix. */
   beyondOf(replica: ReplicaId): readonly (readonly [number, number])[] {
     const ranges = this.#seen.get(replica)?.ranges() ?? [];

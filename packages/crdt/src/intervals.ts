@@ -14,6 +14,11 @@ export class IntervalSet {
     return i >= 0 && n <= (this.#to[i] as number);
   }
 
+  /** The largest member; 0 if there is none. */
+  get last(): number {
+    return this.#to.at(-1) ?? 0;
+  }
+
   /** False if `n` was already there. */
   add(n: number): boolean {
     if (this.has(n)) return false;

@@ -3,6 +3,7 @@ export { OrderedMap } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
 export { features } from './state/features.ts';
 export { decodeChanges, resolveChange } from './state/feed.ts';
+export { decodeRegionEntry } from './state/region-entry.ts';
 export {
   StorageCorruptError,
   StorageFailedError,

@@ -341,6 +341,8 @@ export class Partition implements OfflineCore {
         this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
       for (const { id, result } of batch.results) this.writes.applied(id, result);
       for (const { dot } of batch.settled) this.#settle(dot);
+      // Other regions know of promotions that this one has lost with its disks.
+      if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleKnown();
       this.heldKeys.applied();
       this.#events.onApplied(this, batch);
       this.causality.applied();
@@ -353,6 +355,10 @@ export class Partition implements OfflineCore {
     const held = this.pending.count === 0 ? null : this.pending.release(dot);
     this.promotions.settled(dot, held);
     if (held !== null && !this.gates.isEmpty) this.gates.settled(held);
+  }
+
+  #settleKnown(): void {
+    for (const { write } of [...this.pending.all()]) if (this.context.has(write.op.dot)) this.#settle(write.op.dot);
   }
 
   #setLeader(leader: NodeId | null, isLeader: boolean): void {
@@ -427,8 +433,7 @@ export class Partition implements OfflineCore {
     this.#setConfig(snapshot.config);
     // First: what is settled in this half may be open in the other one.
     if (this.slice.modulus > this.turn.slices.of(this.id).modulus) this.#events.onMissedSplit(this, wasHere);
-    for (const held of [...this.pending.all()])
-      if (this.state.header.context.has(held.write.op.dot)) this.#settle(held.write.op.dot);
+    this.#settleKnown();
     this.promotions.installed();
     this.writes.installed();
     this.links.positionsChanged();

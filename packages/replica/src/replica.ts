@@ -74,7 +74,7 @@ export class Replica {
     this.#clock = new HybridClock(options.replica);
     this.#quorumless = new Quorumless(this.#turn, this.#clock);
     this.#saves.sent(now.monoMs);
-    this.#partitions = Array.from({ length: this.#turn.slices.count }, (_, index) => this.#open(index as PartitionId));
+    this.#partitions = this.#openAll();
     this.#places = new Places(this.#turn, this.#partitions, {
       onAway: (partition) => this.#spread.moveAway(partition),
       onHeardOf: (slice) => this.#splits.heardOf(slice),
@@ -124,6 +124,16 @@ export class Replica {
     this.#admin.membersChanged();
     // Requests may come before the first tick, and what is left here of a partition that has moved away is old.
     this.#places.tick();
+  }
+
+  #openAll(): Partition[] {
+    const { slices, restored, options } = this.#turn;
+    const partitions = Array.from({ length: slices.count }, (_, index) => this.#open(index as PartitionId));
+    if (options.restoredAs === undefined) return partitions;
+    const logs = partitions.map(({ state }) => state.header);
+    restored.note(options.restoredAs, logs);
+    this.#quorumless.beginAnew();
+    return partitions;
   }
 
   /** A partition as the disk has it, and who hears of what happens in it. */

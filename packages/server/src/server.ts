@@ -1,4 +1,5 @@
-import { nodeId, regionId } from '@skerry/base';
+import { randomBytes } from 'node:crypto';
+import { nodeId, regionId, replicaId } from '@skerry/base';
 import { Replica, type NodeStatus, type ReplicaOptions, type Storage, type StorageEvents } from '@skerry/replica';
 import { openStorage } from '@skerry/storage-lmdb';
 import { pino, type Logger } from 'pino';
@@ -46,12 +47,13 @@ export interface ServerParts {
 }
 
 /**
- * Both give up what only others have:
+ * What an operator knows of a start, and no node can:
  *
  * - `newRegion`: the region is made without those voters that could not be asked whether it exists.
  * - `soleSurvivor`: the region goes on with what this node has, and with no other member.
+ * - `restored`: the folders of all nodes of the region are backups; it writes under new names.
  */
-export type StartOrder = 'newRegion' | 'soleSurvivor';
+export type StartOrder = 'newRegion' | 'soleSurvivor' | 'restored';
 
 export interface ServerEvents {
   /** The node has stopped at once and answers nothing more: its process must end with `fatal.exitCode`. */
@@ -128,8 +130,9 @@ export async function startServer(
     const takePart = (): void => {
       const founders = hasJoined(storage) ? [] : config.bootstrap;
       const isSoleVoter = order === 'soleSurvivor';
+      const restored = order === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
       const options = replicaOptions({ ...config, bootstrap: founders }, storage, urls);
-      const replica = make({ ...options, isSoleVoter }, storage);
+      const replica = make({ ...options, isSoleVoter, ...restored }, storage);
       early.server = server;
       if (early.full) server.setStorageFull(true);
       if (early.problem !== null) server.fail(early.problem);
@@ -170,6 +173,10 @@ async function pastOf(config: ServerConfig, storage: NodeStorage, order: StartOr
   if (order === 'soleSurvivor' && past.kind !== 'member')
     throw new FolderSettingsError(
       `${config.dataFolder} holds no data: --sole-survivor is for the node that has what is left of the region.`,
+    );
+  if (order === 'restored' && past.kind !== 'member')
+    throw new FolderSettingsError(
+      `${config.dataFolder} holds no data: --restored is for a folder that was put back to a backup.`,
     );
   if (wentOnAlone(storage)) {
     if (order === 'soleSurvivor')

@@ -23,11 +23,17 @@ interface ServerFlags {
   readonly rebuild?: boolean;
   readonly newRegion?: boolean;
   readonly soleSurvivor?: boolean;
+  readonly restored?: boolean;
   readonly printConfig?: boolean;
   readonly downgrade?: boolean;
   readonly via?: string;
   readonly [field: string]: unknown;
 }
+
+const orders = ['newRegion', 'soleSurvivor', 'restored'] as const;
+const startFlags = '--rebuild, --new-region, --sole-survivor and --restored';
+/** Flags that say what to do, and are no settings. */
+const actions: readonly string[] = ['rebuild', 'downgrade', ...orders];
 
 export function serverCommand(context: CliContext): Command {
   const command = new Command('server')
@@ -46,6 +52,7 @@ export function serverCommand(context: CliContext): Command {
       '--sole-survivor',
       'go on with what this node has, and without any other member: what only they hold is lost. For this start alone',
     )
+    .option('--restored', 'the folders of all nodes of the region were put back to a backup. For this start alone')
     .option(
       '--via <endpoints>',
       'with --rebuild: client addresses of living nodes of the region (environment: SKERRY_ENDPOINTS)',
@@ -64,14 +71,13 @@ Examples:
     const config = await configOf(flags, context);
     if (config === null) return exitCodes.config;
     if (flags.printConfig === true) return printConfig(config, flags, context);
-    const { rebuild = false, newRegion = false, soleSurvivor = false } = flags;
-    if ([rebuild, newRegion, soleSurvivor].filter(Boolean).length > 1)
-      throw new CliError('of --rebuild, --new-region and --sole-survivor only one can be meant');
-    if (flags.downgrade === true && (rebuild || newRegion || soleSurvivor))
-      throw new CliError('--downgrade starts nothing: leave --rebuild, --new-region and --sole-survivor out');
+    const given = (['rebuild', ...orders] as const).filter((flag) => flags[flag] === true);
+    if (given.length > 1) throw new CliError(`of ${startFlags} only one can be meant`);
+    if (flags.downgrade === true && given.length > 0)
+      throw new CliError(`--downgrade starts nothing: leave ${startFlags} out`);
     return (flags.downgrade === true ? downgrade : runServer)(config, {
       terminal: context.terminal,
-      order: newRegion ? 'newRegion' : soleSurvivor ? 'soleSurvivor' : null,
+      order: orders.find((order) => flags[order] === true) ?? null,
       rebuild: flags.rebuild === true ? peersOf(config, flags, context) : null,
       readConfig: () => readConfig(flags, context),
       rebuildHint: ['skerry server --rebuild', ...hintFlags(flags)].join(' '),
@@ -120,13 +126,17 @@ function peersOf(config: ServerConfig, flags: ServerFlags, context: CliContext):
 }
 
 /** The flags that were given, so that the command line for a rebuild can be copied. */
-function hintFlags({ rebuild: _, newRegion: __, soleSurvivor: ___, downgrade: ____, ...flags }: ServerFlags): string[] {
+function hintFlags(flags: ServerFlags): string[] {
   const names = new Map(describeConfig().map(({ field, flag }) => [field as string, flag]));
-  return Object.entries(flags).map(([field, value]) => {
+  return Object.entries(withoutActions(flags)).map(([field, value]) => {
     const flag = names.get(field) ?? `--${field}`;
     if (value === true) return flag;
     return `${flag} ${field === 'bootstrapToken' ? hidden : String(value)}`;
   });
+}
+
+function withoutActions(flags: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(flags).filter(([name]) => !actions.includes(name)));
 }
 
 function addFlag(command: Command, { flag, kind, description, environment, default: value }: ConfigDescription): void {
@@ -148,20 +158,11 @@ async function configOf(flags: ServerFlags, context: CliContext): Promise<Server
 
 /** Throws `ConfigError` where they cannot be used. */
 async function readConfig(
-  {
-    config,
-    rebuild: _,
-    newRegion: __,
-    soleSurvivor: ___,
-    via: ____,
-    printConfig: _____,
-    downgrade: ______,
-    ...flags
-  }: ServerFlags,
+  { config, via: _, printConfig: __, ...flags }: ServerFlags,
   { terminal }: CliContext,
 ): Promise<ServerConfig> {
   const file = config === undefined ? {} : await readConfigFile(config);
-  return loadConfig({ file, environment: terminal.env, flags });
+  return loadConfig({ file, environment: terminal.env, flags: withoutActions(flags) });
 }
 
 async function readConfigFile(path: string): Promise<Record<string, unknown>> {

@@ -116,7 +116,7 @@ export class RegionDirectory {
 
   seen(): Seen {
     const {
-      options: { replica },
+      restored: { writer: replica },
       slices,
     } = this.#turn;
     return {

@@ -59,8 +59,8 @@ function addWholes(ranked: Ranked, slice: Slice, turn: Turn): ReadonlyMap<Replic
  * slice; so what is seen is told anew with each.
  */
 function promotedIn(family: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
-  const { slices, options } = turn;
-  const { replica } = options;
+  const { slices, restored } = turn;
+  const replica = restored.writer;
   if (family.some((id) => places.isAway(id))) return { replica, sequence: 0 };
   let open = Number.POSITIVE_INFINITY;
   let last = 0;

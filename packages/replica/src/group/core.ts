@@ -43,6 +43,8 @@ export interface ProposalQueue {
   ): boolean;
   /** A command of the leader itself. */
   proposeOwn(command: Command): void;
-  /** Several of them, in one entry. */
-  proposeTogether(commands: readonly Command[]): void;
+  /** Several of them, in one entry. False: raft did not take it. */
+  proposeTogether(commands: readonly Command[]): boolean;
+  /** Nothing may be written until the region has begun another log. */
+  readonly isLogOver: boolean;
 }

@@ -112,14 +112,13 @@ export class Quorumless {
     operation: QuorumlessOperation,
     id: WriteId,
   ): Held | Extract<Answer, { kind: 'error' }> | null {
-    const { node, replica } = this.#turn.options;
+    const { node } = this.#turn.options;
     const seen = partition.views.local(operation.key);
     const request = requestOf(operation);
     if (request === null) return { kind: 'error', code: 'BAD_REQUEST', detail: 'not a context' };
     const stamp = this.#clock.next(this.#turn.clocks.wallMs());
     const { slices } = this.#turn;
-    const slice = slices.of(partition.id);
-    const dot: Dot = { replica: writerIn(replica, rankOf(slice, slices.roots)), sequence: this.lastIn(slice) + 1 };
+    const dot = this.#nextDot(partition);
     let op: Operation | null;
     try {
       op = prepareOperation(seen, partition.state.copies.renameContext(request), {
@@ -145,11 +144,30 @@ export class Quorumless {
     return partition.pending.hold({ client, sequence, answeredBelow, origin: node, write });
   }
 
+  /**
+   * A node that is put back to a backup, and not told so, has given more dots than its disk says. Its region hears of them from other regions: a write under
+   * one of them would be taken for promoted.
+   */
+  #nextDot({ id, state: { header } }: Holder): Dot {
+    const { slices, restored } = this.#turn;
+    const slice = slices.of(id);
+    const replica = writerIn(restored.writer, rankOf(slice, slices.roots));
+    const last = Math.max(this.lastIn(slice), header.context.lastOf(replica), header.takenAway.lastOf(replica));
+    return { replica, sequence: last + 1 };
+  }
+
   /** Dot and stamp are not used again, also after a restart with the clock set back. */
   #used(slice: number, sequence: number, stamp: Stamp): void {
     while (this.#lastSequences.length <= slice) this.#lastSequences.push(0);
     this.#lastSequences[slice] = sequence;
     this.#lastStamp = stamp;
+  }
+
+  /** The node writes under a new name. */
+  beginAnew(): void {
+    this.#lastSequences.length = 0;
+    this.#used(0, 0, this.#clock.next(0));
+    this.flush();
   }
 
   /** So many writes this node has accepted in the slice. */

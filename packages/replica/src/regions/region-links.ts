@@ -217,7 +217,9 @@ export class RegionLinks {
 
   /** Proposes what came. */
   takeIn(): void {
-    if (this.#partition.isLeader) this.intake.flush();
+    const { isLeader, proposals } = this.#partition;
+    // A type may answer an entry with a write.
+    if (isLeader && !proposals.isLogOver) this.intake.flush();
   }
 
   /** Passes on what was applied. */

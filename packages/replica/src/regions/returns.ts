@@ -33,6 +33,8 @@ export class Returns {
   #shown: number | null = null;
   /** A log was replaced or put back, here or elsewhere. */
   #isLogReplaced = false;
+  /** This leader has proposed the end of this log. */
+  #ending: ReplicaId | null = null;
   #setBacks = 0;
 
   constructor(partition: PartitionCore, agreements: Agreements, send: (to: RegionId, message: LinkMessage) => void) {
@@ -65,6 +67,7 @@ export class Returns {
     this.#fallen.clear();
     this.#isLogReplaced = false;
     this.#shown = null;
+    this.#ending = null;
   }
 
   /** Others may come to have the own log as far as it goes now. */
@@ -73,9 +76,11 @@ export class Returns {
     if (state.header.term === currentTerm) this.#shown = state.regions.applied(state.header.origin);
   }
 
-  /** What earlier leaders wrote, they may have shown. */
+  /** What earlier leaders wrote, they may have shown. A log that is of a backup, as the operator has said, ends at once. */
   tick(): void {
     if (this.#shown === null) this.shows();
+    const { state, proposals } = this.#partition;
+    if (this.#shown !== null && proposals.isLogOver) this.ended(state.header.origin);
   }
 
   /**
@@ -159,12 +164,14 @@ export class Returns {
   /** Others take nothing more of this log for new. */
   ended(origin: ReplicaId): void {
     const { state, proposals, turn } = this.#partition;
-    if (origin !== state.header.origin) return;
+    if (origin !== state.header.origin || origin === this.#ending) return;
     this.#isLogReplaced = true;
     const commands = this.isToGoByNames ? [{ kind: 'goByNames' } as const] : [];
     if (commands.length === 0 && !goesByNames(state.header)) return;
     this.#setBacks++;
     const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
-    proposals.proposeTogether([...commands, { kind: 'newLog', ended: origin, at }]);
+    const keptDots = turn.restored.keptDots(origin);
+    if (proposals.proposeTogether([...commands, { kind: 'nextLog', ended: origin, at, keptDots }]))
+      this.#ending = origin;
   }
 }

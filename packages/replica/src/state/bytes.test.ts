@@ -245,6 +245,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     },
   ],
   newLog: [{ kind: 'newLog', ended: replicaId(21), at: stamp(7) }],
+  nextLog: [{ kind: 'nextLog', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
 };
 
 const results: readonly CommandResult[] = [

@@ -96,6 +96,11 @@ export interface NewLog {
   readonly at: Stamp;
 }
 
+/** The same where the region was told: it has used no dot up to `keptDots` twice. */
+export interface NextLog extends NewLog {
+  readonly keptDots: number;
+}
+
 /**
  * Values of the region that this one is re-seeded from, in place of the own ones; null: it has no such key. It had applied
  * `positions`, and the dots of `context`. `graves`: deletes that are forgotten there.

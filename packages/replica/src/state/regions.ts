@@ -4,7 +4,7 @@ import { Arrivals } from './arrivals.ts';
 import { isGone, wholeLogs } from './ended-logs.ts';
 import { abroadFeature, goesByNames, namesFeature, noteFeature } from './features.ts';
 import type { StateHeader } from './header.ts';
-import type { AdoptedState, LogPiece, NewLog, RegionChange, Reports } from './region-changes.ts';
+import type { AdoptedState, LogPiece, NextLog, RegionChange, Reports } from './region-changes.ts';
 import { encodeEntryList } from './region-entry.ts';
 import { originState, type OriginPosition, type OriginState } from './region-log.ts';
 import {
@@ -252,22 +252,22 @@ export class Regions {
   }
 
   /** The region was put back to a backup, and may have used numbers and names of its log a second time. */
-  beginLog({ ended, at }: NewLog): void {
+  beginLog({ ended, at, keptDots }: NextLog): void {
     const header = this.#header;
     const state = header.origins.get(ended);
     if (ended !== header.origin || state === undefined) return;
     this.#values.own.end();
     this.#values.log.clear(ended);
     header.origins.set(ended, originState(this.own, state.applied));
-    this.#forget(ended);
+    this.#forget(ended, keptDots);
     this.#values.renameOrigin(at);
     this.#values.own.begin(header.origin);
   }
 
-  /** Others may have other writes under the names of this writer: that they were seen here says nothing any more. */
-  #forget(writer: ReplicaId): void {
+  /** Others may have other writes under the names of this writer above `kept`: that they were seen here says nothing any more. */
+  #forget(writer: ReplicaId, kept = 0): void {
     const all = CausalContext.empty();
-    all.addRange(writer, 1, positionMax);
+    all.addRange(writer, kept + 1, positionMax);
     this.#header.context = this.#header.context.minus(all);
   }
 

@@ -1,4 +1,4 @@
-import { compareText, DecodeError, replicaId, type ByteReader, type ByteWriter } from '@skerry/base';
+import { compareText, DecodeError, replicaId, type ByteReader, type ByteWriter, type ReplicaId } from '@skerry/base';
 import { CausalContext, takenAway, type IncrementSum, type Operation, type OperationBody } from '@skerry/crdt';
 import type { Field } from './record.ts';
 
@@ -34,6 +34,11 @@ export class TakenAway {
     if (body.type !== 'counter' || body.action !== 'add') return false;
     const sum = this.#sums.get(key)?.get(nameOf({ replica: dot.replica, generation: body.generation }));
     return (sum?.upTo ?? 0) >= dot.sequence;
+  }
+
+  /** The highest sequence of this writer that a write has named as gone; 0 if none has. */
+  lastOf(writer: ReplicaId): number {
+    return this.#dots.lastOf(writer);
   }
 
   /** `context` with the writes that are gone before they came, as far as they concern a key. */

@@ -16,6 +16,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * A snapshot is received into the other generation and becomes the state by one write of `r/P/gen`.
  */
 export const nodeRecordKey = 'm/node';
+export const restoredKey = 'm/restored';
 export const slicesKey = 'm/slices';
 
 export function hex(value: number, digits: number): string {

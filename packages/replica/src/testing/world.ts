@@ -85,6 +85,15 @@ export class Call {
 
 const startWallMs = 1_700_000_000_000;
 
+interface StartOptions {
+  /** As a node that waits to be taken in, whatever it was at the start. */
+  readonly join?: boolean;
+  /** Without the other voters from now on. */
+  readonly alone?: boolean;
+  /** It is told that its disk is a backup. */
+  readonly restoredAs?: number;
+}
+
 /** A region of replicas in one process under virtual time: frames take 1 ms, a sync takes 2 ms, unless a test says otherwise. */
 export class World {
   readonly #options: WorldOptions;
@@ -100,6 +109,7 @@ export class World {
   /** Messages between nodes that it refuses are lost. */
   passes: (from: NodeId, to: NodeId, message: PeerMessage) => boolean = () => true;
   #nowMs = 0;
+  #skippedMs = 0;
   #nextHandle = 1;
   readonly #sequences: Map<string, number> = new Map();
 
@@ -141,8 +151,7 @@ export class World {
     return this.#machine(name).replica !== null;
   }
 
-  /** `join`: as a node that waits to be taken in, whatever it was at the start. `alone`: without the other voters from now on. */
-  start(name: string, { join = false, alone = false }: { join?: boolean; alone?: boolean } = {}): void {
+  start(name: string, { join = false, alone = false, restoredAs }: StartOptions = {}): void {
     const machine = this.#machine(name);
     const voters = this.names.slice(0, this.#options.votersAtStart ?? this.names.length);
     machine.replica = new Replica(
@@ -155,6 +164,7 @@ export class World {
         partitionCount: this.#options.partitionCount ?? 1,
         bootstrap: voters.includes(machine.name) && !join ? voters : null,
         isSoleVoter: alone,
+        ...(restoredAs === undefined ? {} : { restoredAs: replicaId(restoredAs) }),
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),
         ...this.#options.traitsOf?.(machine.name),
         urls: { peerUrl: `ws://${name}/peer`, clientUrl: `ws://${name}/client`, adminUrl: `http://${name}/admin` },
@@ -232,6 +242,11 @@ export class World {
     this.#machine(name).wallOffsetMs = offsetMs;
   }
 
+  /** So much time passes for all nodes, by both their clocks, in which nothing happens. */
+  skip(ms: number): void {
+    this.#skippedMs += ms;
+  }
+
   cut(a: string, b: string): void {
     this.#cuts.add(`${a}|${b}`).add(`${b}|${a}`);
     this.#frames = this.#frames.filter((frame) => !this.#isCut(frame.from, frame.to));
@@ -307,7 +322,8 @@ export class World {
   }
 
   clientOf(name: string): ClientId {
-    const birth = '0'.repeat(12);
+    // Sessions are forgotten while time is skipped: clients are new ones then.
+    const birth = this.#skippedMs.toString(16).padStart(12, '0');
     return (birth +
       [...name]
         .map((c) => c.charCodeAt(0).toString(16))
@@ -411,7 +427,8 @@ export class World {
   }
 
   #now(machine: Machine): Now {
-    return { wallMs: startWallMs + this.#nowMs + machine.wallOffsetMs, monoMs: this.#nowMs };
+    const monoMs = this.#nowMs + this.#skippedMs;
+    return { wallMs: startWallMs + monoMs + machine.wallOffsetMs, monoMs };
   }
 
   #machine(name: string): Machine {

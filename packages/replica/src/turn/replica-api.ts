@@ -83,6 +83,8 @@ export interface ReplicaOptions {
   readonly bootstrap: readonly NodeId[] | null;
   /** The other voters are given up: from now on this node is the only one, with what it has. Default false. */
   readonly isSoleVoter?: boolean;
+  /** The storage is a backup, as are those of all nodes of the region: a name that no writer has had. Absent: it is none. */
+  readonly restoredAs?: ReplicaId;
   /** What this node announces to the others. */
   readonly urls: { readonly peerUrl: string; readonly clientUrl: string; readonly adminUrl: string };
   /** The other regions known from configuration; more are added by command. */

@@ -5,6 +5,7 @@ import type { Now, ReplicaOptions, RequestHandle } from './replica-api.ts';
 import type { Answer } from '@skerry/api';
 import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
+import { Restored } from './restored.ts';
 import { Slices } from './slices.ts';
 
 /** Who carries out effects that had to wait for the disk; `after-disk.ts` lists them. */
@@ -26,6 +27,7 @@ export class Turn {
   readonly options: ReplicaOptions;
   readonly store: StagedStore;
   readonly slices: Slices;
+  readonly restored: Restored;
   now: Now;
   /** Asked between two pieces of work that can wait. False: the rest goes on in the next turn. */
   hasTime: () => boolean = () => true;
@@ -75,6 +77,7 @@ export class Turn {
     this.options = options;
     this.store = store;
     this.slices = new Slices(options.partitionCount, store);
+    this.restored = new Restored(options.replica, store);
     this.now = now;
     this.#deadlineSlot = this.#slotOf(now.monoMs);
   }

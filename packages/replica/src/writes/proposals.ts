@@ -59,6 +59,12 @@ export class Proposals implements ProposalQueue {
     return this.#outbox.length > 0 || this.#lostLeases.isLooking || isRunning || isNew;
   }
 
+  /** The region's log is one of a backup: a write would get the number and the name of one that was made since. Members may change. */
+  get isLogOver(): boolean {
+    const { turn, state } = this.#partition;
+    return turn.restored.has(state.header.origin);
+  }
+
   /** For the leader itself. False: too much waits already. */
   add(
     command: Uint8Array,
@@ -189,8 +195,8 @@ export class Proposals implements ProposalQueue {
   }
 
   /** Puts commands of the leader into one entry, so that they are applied together or not at all. */
-  proposeTogether(commands: readonly Command[]): void {
-    this.#partition.raft.propose(encodeBatch(this.#header(), commands.map(commandBytes)));
+  proposeTogether(commands: readonly Command[]): boolean {
+    return this.#partition.raft.propose(encodeBatch(this.#header(), commands.map(commandBytes))).ok;
   }
 
   #header(leased: Leased = null): BatchHeader {
@@ -220,6 +226,7 @@ export class Proposals implements ProposalQueue {
 
   /** Leader, every tick: proposes the end of what is over. */
   expireIfDue(): void {
+    if (this.isLogOver) return;
     this.#lostLeases.tick();
     if (this.#leaseEnds.isRunning || this.#leaseEnds.isNew) return;
     const { turn, state } = this.#partition;
@@ -265,6 +272,7 @@ export class Proposals implements ProposalQueue {
     const head = commandHead(given.command);
     if (head !== null && this.#named.get(head.kind)?.get(head) === true) return true;
     const { reseeding, split } = this.#partition.state.header;
+    if (head !== null && this.isLogOver) return false;
     // A split waits for the transactions that hold keys, and the new state for the split.
     if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;
     if (this.#outboxBytes + given.command.length > this.#partition.turn.options.limits.queuedBytesMax) return false;

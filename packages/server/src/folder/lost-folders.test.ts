@@ -146,6 +146,11 @@ describe('a region of three', { timeout: 60_000 }, () => {
     await untilNotReady(made, 'a', 'b has lost its folder, too');
   });
 
+  test('refuses to take a folder without data for a backup', async () => {
+    const made = await regionThatLost(['a']);
+    await expect(made.startNode('a', { bootstrap: names }, 'restored')).rejects.toThrow('--restored is for');
+  });
+
   test('goes on with what the only survivor has, on the word of the operator, and takes the others in anew', async () => {
     const made = await regionThatLost(['a', 'c']);
     await expect(made.startNode('a', { bootstrap: names }, 'soleSurvivor')).rejects.toThrow('holds no data');

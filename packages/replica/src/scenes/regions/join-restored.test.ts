@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
-import { del, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
+import type { Operation } from '@skerry/api';
+import { describe, expect, it } from 'vitest';
+import { addElement, del, elements, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -7,7 +8,7 @@ const shown = (world: RegionsWorld, key: string): unknown[] =>
   world.regions.map((region) => valueOf(world.ask(region, get(key))));
 
 /** Takes a backup of r1. The result puts it back, cut off from all others. */
-function backUp(world: RegionsWorld): () => void {
+function backUp(world: RegionsWorld, restoredAs?: number): () => void {
   const records = world.world('r1').backup('n1');
   return () => {
     world.run(1_000);
@@ -15,8 +16,9 @@ function backUp(world: RegionsWorld): () => void {
     world.stopRegion('r1');
     only(world);
     world.world('r1').restore('n1', records);
-    world.startRegion('r1');
+    world.world('r1').start('n1', restoredAs === undefined ? {} : { restoredAs });
     world.awaitLeaders();
+    world.run(100);
   };
 }
 
@@ -68,4 +70,62 @@ it('a region that was put back gives its new log to a link that has logs', () =>
   world.ask('r1', set('new', '1'));
   world.run(10_000);
   expect([...world.logs.keys()]).toContain(`0/${header(world, 'r1').origin}`);
+});
+
+it('I5, I12: a node that was put back gives no quorum-less write the dot of one that others had from it', () => {
+  const world = started(2);
+  const restore = backUp(world);
+  world.ask('r1', set('before', '1', false));
+  restore();
+  healed(world);
+  world.ask('r1', set('after', '1', false));
+  healed(world);
+  expect([...shown(world, 'before'), ...shown(world, 'after')]).toEqual(['1', '1', '1', '1']);
+});
+
+describe('a region that is told that it was put back', () => {
+  it.each([true, false])(
+    'I12: keeps apart what it writes alone (consistent: %s) and what it had written',
+    (consistent) => {
+      const world = started(2);
+      const add = (element: string): unknown =>
+        world.ask('r1', { ...addElement('k', element), consistent } as Operation);
+      const restore = backUp(world, 77);
+      add('before');
+      restore();
+      add('after');
+      healed(world);
+      expect(world.regions.map((region) => elements(world, region))).toEqual([
+        ['after', 'before'],
+        ['after', 'before'],
+      ]);
+    },
+  );
+
+  it('I11: still knows what it had deleted and forgotten before the backup', () => {
+    const world = started(2);
+    world.ask('r1', set('k', 'x'));
+    world.until(() => world.isConverged());
+    only(world);
+    evict(world, 'r1', 'r2');
+    forget(world, 'r1', 'k');
+    const records = world.world('r1').backup('n1');
+    world.stopRegion('r1');
+    world.world('r1').restore('n1', records);
+    world.world('r1').start('n1', { restoredAs: 77 });
+    healed(world);
+    expect(shown(world, 'k')).toEqual([null, null]);
+  });
+
+  it('keeps its new names when it is started again', () => {
+    const world = started(2);
+    backUp(world, 77)();
+    const { origin } = header(world, 'r1');
+    world.run(500);
+    world.stopRegion('r1');
+    world.startRegion('r1');
+    world.awaitLeaders();
+    expect(world.ask('r1', set('k', 'x', false))).toMatchObject({ receipt: 'r1:0:00000000004d-1' });
+    expect(header(world, 'r1').origin).toBe(origin);
+  });
 });

@@ -4,6 +4,7 @@ import { bool, bytes, count, list, optional, record, region, replica, stamp, tex
 import type {
   LogPiece,
   NewLog,
+  NextLog,
   OwnEviction,
   RegionChange,
   Reports,
@@ -20,6 +21,7 @@ export type RegionCommand =
   | ({ readonly kind: 'retain' } & Reports)
   | { readonly kind: 'goByNames' }
   | ({ readonly kind: 'newLog' } & NewLog)
+  | ({ readonly kind: 'nextLog' } & NextLog)
   // The rest is for `earlier-rule.ts`.
   | ({ readonly kind: 'reseed' } & OwnEviction)
   | ({ readonly kind: 'offer' } & LogPiece)
@@ -70,7 +72,16 @@ export const regions: Changes<RegionCommand> = {
       outcome.regionsChanged = true;
     },
   },
-  newLog: { code: 48, fields: { ended: replica, at: stamp }, apply: ({ regions: all }, log) => all.beginLog(log) },
+  newLog: {
+    code: 48,
+    fields: { ended: replica, at: stamp },
+    apply: ({ regions: all }, log) => all.beginLog({ ...log, keptDots: 0 }),
+  },
+  nextLog: {
+    code: 49,
+    fields: { ended: replica, at: stamp, keptDots: count },
+    apply: ({ regions: all }, log) => all.beginLog(log),
+  },
   reseed: {
     code: 21,
     fields: { from: region, ended: replica, yields: bool, outSince: stamp },
