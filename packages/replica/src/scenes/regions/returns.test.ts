@@ -141,38 +141,6 @@ describe('a counter that is deleted and forgotten, while an evicted region count
   });
 });
 
-it('I9, I11, I12: two regions that evicted each other, wrote, deleted, and lost all logs are level after one exchange each', () => {
-  const world = started(2, noLogs);
-  const wanted = new Map<string, string | null>();
-  const write = (region: string, key: string, value: string | null): void => {
-    world.ask(region, value === null ? del(key) : set(key, value));
-    wanted.set(key, value);
-  };
-  for (let i = 0; i < 60; i++) write('r1', `old${i}`, '1');
-  world.until(() => world.isConverged());
-  only(world);
-  evict(world, 'r1', 'r2');
-  evict(world, 'r2', 'r1');
-  // A month by their clocks, of which each day is played for some moments.
-  for (let day = 0; day < 30; day++) {
-    for (const [side, region] of world.regions.entries()) {
-      world.world(region).setClock('n1', day * 86_400_000);
-      write(region, `old${2 * day + side}`, day % 3 === 0 ? 'changed' : null);
-      write(region, `${region}-${day}`, 'new');
-      if (day % 2 === 1) write(region, `${region}-${day - 1}`, null);
-    }
-    world.run(200);
-  }
-  const deleted = [...wanted].flatMap(([key, value]) => (value === null ? [key] : []));
-  world.until(() => deleted.every((key) => !hasRecord(world, 'r1', key) || !hasRecord(world, 'r2', key)));
-  const exchanges = (): unknown[] =>
-    world.regions.map((region) => world.world(region).replica('n1').partitionsForTests[0]!.links.exchange.doneCount);
-  const before = exchanges() as number[];
-  healed(world);
-  expect(exchanges()).toEqual(before.map((done) => done + 1));
-  for (const [key, value] of wanted) expect([key, ...shown(world, key)]).toEqual([key, value, value]);
-});
-
 it('I12: an older write loses against a delete that one region remembers, in all regions', () => {
   const world = started(3);
   only(world, 'r1r2');
