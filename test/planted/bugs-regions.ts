@@ -1,4 +1,4 @@
-import { simulator, tests, type PlantedBug } from './lib/bug.ts';
+import { returningRegions, simulator, tests, type PlantedBug } from './lib/bug.ts';
 
 const returns = tests('packages/replica/src/scenes/regions/returns.test.ts');
 
@@ -57,7 +57,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return isGone(part, side, other) ? [part] : [part];',
       },
     ],
-    bench: returns,
+    bench: returningRegions,
   },
   {
     name: 'join-drops-the-unseen',
@@ -69,7 +69,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: ' || other.seen.isEmpty',
       },
     ],
-    bench: returns,
+    bench: returningRegions,
   },
   {
     name: 'join-skips-what-they-lack',
@@ -130,6 +130,59 @@ export const regionBugs: readonly PlantedBug[] = [
       },
     ],
     bench: tests('packages/replica/src/scenes/regions/restored.test.ts'),
+  },
+  {
+    name: 'join-keeps-removed-elements',
+    what: 'A join keeps elements of a set that the other region has deleted and forgotten.',
+    edits: [
+      {
+        file: 'packages/crdt/src/join.ts',
+        find: 'if (isSeen && !isOld) return part;',
+        replace: "if ((isSeen && !isOld) || (part.type === 'set' && state === null)) return part;",
+      },
+    ],
+    bench: returningRegions,
+  },
+  {
+    name: 'restored-region-keeps-its-log',
+    what: 'A region that is told of its backup goes on with the log of that.',
+    edits: [
+      {
+        file: 'packages/replica/src/turn/restored.ts',
+        find: 'return this.#lastDots.has(origin);',
+        replace: 'return this.#lastDots.get(origin) === -1;',
+      },
+    ],
+    bench: returningRegions,
+  },
+  {
+    name: 'restored-node-keeps-its-name',
+    what: 'A node that is told of its backup numbers its quorum-less writes on from there.',
+    edits: [
+      {
+        file: 'packages/replica/src/turn/restored.ts',
+        find: '    this.writer = writer;\n',
+        replace: '    writer = this.writer;\n',
+      },
+      {
+        file: 'packages/replica/src/replica.ts',
+        find: 'this.#quorumless.beginAnew();',
+        replace: '',
+      },
+    ],
+    bench: returningRegions,
+  },
+  {
+    name: 'dot-given-twice',
+    what: 'A node that was put back gives a dot that its region has heard of since.',
+    edits: [
+      {
+        file: 'packages/replica/src/offline/quorumless.ts',
+        find: 'header.context.lastOf(replica), ',
+        replace: '',
+      },
+    ],
+    bench: returningRegions,
   },
   {
     name: 're-seeding-differs',

@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -13,6 +13,8 @@ interface Simulator {
   readonly withPlacement: unknown;
   /** To one in which they split. */
   readonly withSplits: unknown;
+  /** To one of regions that lose each other and meet again. */
+  readonly withReturns: unknown;
   runSeed(
     seed: number,
     options: { readonly adjust?: unknown },
@@ -20,10 +22,16 @@ interface Simulator {
 }
 
 const [index = '', first = '1', count = '1', worlds = 'simulator'] = process.argv.slice(2);
-const { runSeed, withBank, withPlacement, withSplits, withUsers } = (await import(
+const { runSeed, withBank, withPlacement, withReturns, withSplits, withUsers } = (await import(
   pathToFileURL(index).href
 )) as Simulator;
-const adjust = { clients: withUsers, bank: withBank, placement: withPlacement, splits: withSplits }[worlds];
+const adjust = {
+  clients: withUsers,
+  bank: withBank,
+  placement: withPlacement,
+  splits: withSplits,
+  returns: withReturns,
+}[worlds];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed++) {
   const { violations } = await runSeed(seed, adjust === undefined ? {} : { adjust });
   // The line also says that this process is alive.

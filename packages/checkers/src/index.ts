@@ -19,6 +19,7 @@ export {
   type PartitionState,
   type PartitionValues,
 } from './models/partition.ts';
+export { judgeByRule, type RuledWrite } from './models/merge/opinion.ts';
 export { compareVersions, type Version } from './version.ts';
 
 export { HistoryError, type History, type HistoryEvent, type InvokeEvent } from './history/events.ts';

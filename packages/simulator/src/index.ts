@@ -4,4 +4,5 @@ export { parseRegression, replay, shrinkSeed, type Regression } from './shrink.t
 export { withBank, withUsers } from './draw-users.ts';
 export { withPlacement } from './placement.ts';
 export { EventQueue } from './event-queue.ts';
+export { withReturns } from './returns/plan.ts';
 export { withSplits } from './splits.ts';

@@ -15,10 +15,11 @@ import type { Committed } from './observer.ts';
 import type { RunViolation } from './violation.ts';
 import type { World } from './world.ts';
 
-/** I7, I8 in the region where a write was made. */
-export function judgeCommitted(journal: Journal, { observer: { committed }, index }: World): RunViolation[] {
+/** I7, I8 in the region where a write was made; of one that was put back to a backup, since then. */
+export function judgeCommitted(journal: Journal, { observer, index, firstLife }: World): RunViolation[] {
+  const committed = observer.committed.slice(firstLife?.committedCount);
   const written = journal.entries.flatMap((entry) => {
-    const value = entry.region === index ? writtenBy(entry) : null;
+    const value = entry.region === index && entry.invokedAt >= (firstLife?.position ?? 0) ? writtenBy(entry) : null;
     return value === null ? [] : [{ entry, key: entry.input.key, value }];
   });
   const writes = written.map(({ entry: { receipt }, key, value }) => ({

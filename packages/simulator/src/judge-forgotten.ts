@@ -53,10 +53,10 @@ export function withoutVersionsOf({ initial, events }: History, fallen: Fallen):
 }
 
 /** I11 by names: a write that a region has shown, and then no more, never shows there again. */
-export function judgeGone({ region, observer }: World, isJudged: (key: string) => boolean): RunViolation[] {
+export function judgeGone({ region, observer, firstLife }: World, isJudged: (key: string) => boolean): RunViolation[] {
   const shown = new Map<string, Committed>();
   const gone = new Set<string>();
-  return observer.committed.flatMap((change): RunViolation[] => {
+  return observer.committed.slice(0, firstLife?.committedCount).flatMap((change): RunViolation[] => {
     const { key, value, version } = change;
     const before = shown.get(key);
     shown.set(key, change);
@@ -68,8 +68,8 @@ export function judgeGone({ region, observer }: World, isJudged: (key: string) =
 }
 
 /** A region that has kept its disks is never taken for one that was put back to a backup: it would lose its leases. */
-export function judgeLogs({ region, machines, plan }: World): RunViolation[] {
-  if (plan.faults.has('disksLost') || plan.faults.has('wipe')) return [];
+export function judgeLogs({ region, machines, plan, firstLife }: World): RunViolation[] {
+  if (firstLife !== null || plan.faults.has('disksLost') || plan.faults.has('wipe')) return [];
   const states = [...machines.values()].flatMap(
     ({ replica }) => replica?.partitionsForTests.map(({ state }) => state) ?? [],
   );

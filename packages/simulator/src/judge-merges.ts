@@ -3,6 +3,7 @@ import { judgeKey, type PlainWrite, type Shown } from '@skerry/checkers';
 import type { ListEntry, ValueView } from '@skerry/replica';
 import { wordOf } from './clients/caller.ts';
 import type { Journal, Update } from './clients/journal.ts';
+import { deletedSuffix } from './clients/updates.ts';
 import type { RunViolation } from './violation.ts';
 
 export interface Conflict {
@@ -11,6 +12,12 @@ export interface Conflict {
   readonly key: string;
   readonly loser: string | null;
   readonly reason: string;
+}
+
+/** What the nodes hold in the end. */
+export interface Held {
+  readonly lists: readonly { readonly node: string; readonly found: readonly ListEntry[] }[];
+  readonly conflicts: readonly Conflict[];
 }
 
 /** Keys of these are never registers: see `clients/updates.ts`. */
@@ -22,16 +29,7 @@ export function isTyped(key: string): boolean {
  * I9 for values of all types but the register: all nodes show the same, and that is what a plain model of the type's merge
  * makes of what the clients were told. Judged at the end, when everything has converged.
  */
-export function checkMerges(
-  journal: Journal,
-  {
-    lists,
-    conflicts,
-  }: {
-    lists: readonly { readonly node: string; readonly found: readonly ListEntry[] }[];
-    conflicts: readonly Conflict[];
-  },
-): RunViolation[] {
+export function checkMerges(journal: Journal, { lists, conflicts }: Held): RunViolation[] {
   const violations: RunViolation[] = [];
   const writes = new Map<string, PlainWrite[]>();
   for (const update of journal.updates) {
@@ -49,6 +47,7 @@ export function checkMerges(
         invariant: 'I9',
         message: `${key} is ${[...views].map(([view, node]) => `${view} on ${node}`).join(', ')}`,
       });
+    if (key.endsWith(deletedSuffix)) continue;
     const mine = writes.get(key) ?? [];
     const type = mine[0]?.action.type;
     if (type === undefined) {

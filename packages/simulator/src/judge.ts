@@ -19,10 +19,11 @@ import type { Answer, ConflictEntry, ListEntry } from '@skerry/replica';
 import { textOf } from './clients/caller.ts';
 import type { Arrival, Entry, Journal } from './clients/journal.ts';
 import { judgeCommitted, judgeDiscarded, judgeLosers, judgeRefused } from './judge-conflicts.ts';
-import { checkMerges, isTyped, type Conflict } from './judge-merges.ts';
+import { checkMerges, isTyped, type Conflict, type Held } from './judge-merges.ts';
 import type { Machine } from './machine.ts';
 import type { Committed } from './observer.ts';
 import { storedCopies, storedLedger } from './placement.ts';
+import { judgeByModel } from './returns/judge-by-rule.ts';
 import type { System } from './system.ts';
 import type { RunViolation } from './violation.ts';
 import type { World } from './world.ts';
@@ -42,10 +43,8 @@ export function judge(system: System, journal: Journal): Verdict {
   const { worlds } = system;
   const conflicts = worlds.flatMap(conflictsOf);
   if (conflicts.some(({ reason }) => reason === 'rejected')) system.sometimes.saw('rejected');
-  const node = ({ label }: Entry): string | undefined => dataFolderOf(label);
-  const fallen = fallenIn(system);
   for (const world of worlds) {
-    const process = (entry: Entry): string | null => (entry.region === world.index ? entry.process : null);
+    const process = (entry: Entry): string | null => (isOfFirstLife(entry, world) ? entry.process : null);
     const linearizable = checkLinearizable(historyIn(world, journal, system), { stepsMax });
     if (linearizable === 'unknown') unknown.push(worlds.length === 1 ? 'I3' : `I3 in ${world.region}`);
     else violations.push(...linearizable);
@@ -56,10 +55,6 @@ export function judge(system: System, journal: Journal): Verdict {
       ...judgeGone(world, (key) => !isTyped(key)),
     );
   }
-
-  const regions = new Map(worlds.map(({ region, index }) => [index, region] as const));
-  const region = (entry: Entry): string => regions.get(entry.region) ?? '';
-  const facts = withoutFallen(factsOf(journal.history(({ process }) => process, node, { region })), fallen);
   const lists = worlds.flatMap((world) =>
     world.plan.replication !== undefined
       ? storedCopies(world)
@@ -68,6 +63,32 @@ export function judge(system: System, journal: Journal): Verdict {
           return found === null ? [] : [{ node: machine.name, found }];
         }),
   );
+  // A region that is put back loses acknowledged writes, and its sessions read backwards: there the model alone judges registers.
+  if (worlds.every(({ firstLife }) => firstLife === null))
+    violations.push(...judgeRegisters(system, journal, { lists, conflicts }));
+  violations.push(...judgeLosers(journal, conflicts), ...checkMerges(journal, { lists, conflicts }));
+  if (system.plan.returns !== undefined) violations.push(...judgeByModel(system, conflicts));
+  return { violations, unknown };
+}
+
+function node({ label }: Entry): string | undefined {
+  return dataFolderOf(label);
+}
+
+/** It was asked of this region, and had no answer from it after it was put back to a backup. */
+function isOfFirstLife({ region, invokedAt, end, input }: Entry, { index, firstLife }: World): boolean {
+  const endAt = firstLife?.position ?? Number.POSITIVE_INFINITY;
+  return region === index && invokedAt < endAt && (input.op !== 'get' || (end?.at ?? 0) < endAt);
+}
+
+/** What clients of all regions were told of registers, against what all nodes hold in the end. */
+function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: Held): RunViolation[] {
+  const violations: RunViolation[] = [];
+  const { worlds } = system;
+  const fallen = fallenIn(system);
+  const regions = new Map(worlds.map(({ region, index }) => [index, region] as const));
+  const region = (entry: Entry): string => regions.get(entry.region) ?? '';
+  const facts = withoutFallen(factsOf(journal.history(({ process }) => process, node, { region })), fallen);
   // Of a key on a lease nobody writes down the end, and an evicted region may have ended it in entries that it keeps no more.
   // What the recipes of real clients write stands in no journal.
   const recorded = system.plan.users === null ? null : new Set(journal.entries.map(({ input }) => input.key));
@@ -136,12 +157,7 @@ export function judge(system: System, journal: Journal): Verdict {
   }
 
   noteRaces(system, journal);
-  violations.push(
-    ...judgeRefused(journal, sightings),
-    ...judgeLosers(journal, conflicts),
-    ...checkMerges(journal, { lists, conflicts }),
-  );
-  return { violations, unknown };
+  return [...violations, ...judgeRefused(journal, sightings)];
 }
 
 /** What a consistent call saw that went by two nodes, the one that answered may not have seen: it is in a session of its own. */
@@ -179,7 +195,7 @@ function pendingShown(journal: Journal, committed: readonly Committed[]): (entry
 /** What a region's clients called there, and what came from other regions meanwhile. */
 export function historyIn(world: World, journal: Journal, system: Pick<System, 'worlds' | 'evicted'>): History {
   const history = journal.history(
-    (entry) => (entry.region === world.index ? entry.process : null),
+    (entry) => (isOfFirstLife(entry, world) ? entry.process : null),
     ({ label }) => dataFolderOf(label),
     { arrivals: arrivalsIn(world, journal, { evictions: system.evicted.size > 0 }) },
   );
@@ -187,12 +203,17 @@ export function historyIn(world: World, journal: Journal, system: Pick<System, '
 }
 
 /** What came into a region from others, in its own log: by whom it was written tells the stamp. */
-function arrivalsIn({ index, observer }: World, journal: Journal, { evictions }: { evictions: boolean }): Arrival[] {
+function arrivalsIn(
+  { index, observer, firstLife }: World,
+  journal: Journal,
+  { evictions }: { evictions: boolean },
+): Arrival[] {
   const keys = new Set(journal.entries.map(({ input }) => input.key));
   const seen = new Set<string>();
   const last = new Map<string, { readonly version: string; readonly isNull: boolean; readonly highest: string }>();
-  const passing = passingIn(observer.committed, journal, index);
-  return observer.committed.flatMap((change): Arrival[] => {
+  const committed = observer.committed.slice(0, firstLife?.committedCount);
+  const passing = passingIn(committed, journal, index);
+  return committed.flatMap((change): Arrival[] => {
     if (passing.has(change)) return [];
     const { key, version, value, home } = change;
     const before = last.get(key);
@@ -319,7 +340,7 @@ function conflictsOf(world: World): Conflict[] {
   if (plan.replication !== undefined) return storedLedger(world).map(conflictOf);
   const machine = [...machines.values()].find(({ isUp, name }) => isUp && members.has(name));
   if (machine === undefined || machine.replica === null) return [];
-  const found: Conflict[] = [];
+  const found: Conflict[] = (world.firstLife?.ledger ?? []).map(conflictOf);
   for (let before: { before?: string } | null = {}; before !== null;) {
     machine.replica.request(
       -2,

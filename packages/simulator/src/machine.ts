@@ -9,6 +9,7 @@ import {
   type Now,
   type PeerMessage,
   type ReplicaOptions,
+  type StorageRecord,
 } from '@skerry/replica';
 import { Disk, type DiskFailure } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';
@@ -66,6 +67,8 @@ export class Machine {
   bootstrap: readonly NodeId[] | null;
   /** It is started with `--sole-survivor`, until the others are off the list. */
   isSoleSurvivor = false;
+  /** It is started with `--restored`, until that is on its disk. */
+  isRestored = false;
   readonly incarnations: Incarnations = new Incarnations();
   readonly #options: MachineOptions;
   #monoOriginMs = 0;
@@ -87,7 +90,10 @@ export class Machine {
       queue: options.queue,
       random: options.random.fork(),
       syncMs: options.plan.syncMs,
-      onDurable: (batch) => options.events.onBatchDurable(this, batch),
+      onDurable: (batch) => {
+        this.isRestored = false;
+        options.events.onBatchDurable(this, batch);
+      },
       onFailure: (failure) => options.events.onDiskFailure(this, failure),
     });
   }
@@ -123,10 +129,11 @@ export class Machine {
       partitionCount: plan.partitionCount,
       bootstrap: this.bootstrap,
       isSoleVoter: this.isSoleSurvivor,
+      ...(this.isRestored ? { restoredAs: replicaId(this.replicaNumber + 100 * (50 + this.life)) } : {}),
       regions: regions.map((other) => ({ region: other, urls: [`ws://${other}`] })),
       ...(plan.replication === undefined ? {} : { replication: plan.replication }),
       ...traitsOf(plan, { number: this.#options.number, life: this.life }),
-      linkHasLog: regions.length > 0 && plan.link.hasLog,
+      linkHasLog: plan.others.length > 0 && plan.link.hasLog,
       urls: {
         peerUrl: `ws://${this.name}/peer`,
         clientUrl: `ws://${this.name}/client`,
@@ -161,6 +168,13 @@ export class Machine {
     this.incarnation++;
     this.bootstrap = null;
     this.incarnations.wipe();
+  }
+
+  /** The disk of a process that is down holds these records again, and no others. */
+  putBack(records: readonly StorageRecord[]): void {
+    this.storage = new MemoryStorage();
+    this.storage.enqueue(records);
+    this.storage.flushOne();
   }
 
   pause(): void {

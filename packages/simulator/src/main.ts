@@ -4,6 +4,7 @@ import { withBank, withUsers } from './draw-users.ts';
 import type { Plan } from './plan.ts';
 import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
+import { withReturns } from './returns/plan.ts';
 import { runSeed, type RunResult } from './run-seed.ts';
 import { parseRegression, replay, shrinkSeed, type Regression } from './shrink.ts';
 import { sometimesNames } from './sometimes.ts';
@@ -50,6 +51,7 @@ interface Settings {
   readonly json: boolean;
   readonly trace: boolean;
   readonly evictions: boolean;
+  readonly returns: boolean;
   readonly users: boolean;
   readonly placement: boolean;
   readonly bank: boolean;
@@ -58,7 +60,7 @@ interface Settings {
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--users] [--placement] [--bank] [--splits] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--users] [--placement] [--bank] [--splits] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -66,6 +68,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --trace     print its trace
   --time T    go on with fresh seeds for so long: 30s, 10m, 2h
   --evictions evict regions in every world that has several, not in some of them only
+  --returns   regions evict each other, know only some at first, and are put back to backups; the merge rule's model judges, too
   --bank      worlds in which clients move money between accounts in all partitions
   --users     worlds in which real clients make the calls: packages/client with its defaults, and the recipes
   --placement regions of up to 12 nodes with fewer copies of each partition, which move
@@ -119,8 +122,9 @@ export async function main(argv: readonly string[], host: Host): Promise<number>
   return summary.violations + summary.unknown === 0 ? 0 : 1;
 }
 
-function adjustOf({ evictions, users, placement, bank, splits }: Settings): (plan: Plan) => Plan {
+function adjustOf({ evictions, returns, users, placement, bank, splits }: Settings): (plan: Plan) => Plan {
   return (drawn) => {
+    if (returns) return withReturns(drawn);
     const made = users ? withUsers(drawn) : bank ? withBank(drawn) : drawn;
     const placed = placement ? withPlacement(made) : made;
     const plan = splits ? withSplits(placed) : placed;
@@ -205,7 +209,9 @@ function add(summary: SimSummary, result: RunResult, settings: Settings, host: H
   for (const { invariant, message } of violations.slice(0, 5)) print(`seed ${seed}: ${invariant}: ${message}`);
   if (violations.length > 5) print(`seed ${seed}: and ${violations.length - 5} more`);
   for (const what of unknown) print(`seed ${seed}: ${what} could not be decided`);
-  const kinds = (['evictions', 'users', 'placement', 'bank', 'splits'] as const).filter((kind) => settings[kind]);
+  const kinds = (['evictions', 'returns', 'users', 'placement', 'bank', 'splits'] as const).filter(
+    (kind) => settings[kind],
+  );
   const rerun = `npm run sim -- --seed ${seed}${kinds.map((kind) => ` --${kind}`).join('')}`;
   const at = host.commit();
   print(
@@ -229,6 +235,7 @@ const flags: ReadonlySet<string> = new Set([
   '--trace',
   '--shrink',
   '--evictions',
+  '--returns',
   '--users',
   '--placement',
   '--bank',
@@ -244,6 +251,7 @@ function parse(argv: readonly string[]): Settings | null {
     json: false,
     trace: false,
     evictions: false,
+    returns: false,
     users: false,
     placement: false,
     bank: false,

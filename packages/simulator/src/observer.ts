@@ -26,7 +26,7 @@ export interface Committed {
   readonly key: string;
   readonly value: string | null;
   readonly version: string;
-  /** Index of the region where it was written. */
+  /** Index of the region where it was written; -1: a delete of which only the effect is known. */
   readonly home: number;
   /** The value is of another type than the register; `value` is null. */
   readonly typed: boolean;
@@ -62,15 +62,17 @@ export class Observer {
   /** By partition and index: before which event an entry was first written there. */
   readonly #writtenAt: Map<string, number> = new Map();
   readonly #sometimes: Sometimes;
-  readonly #leaders: LeaderChecker = new LeaderChecker();
-  readonly #logs: LogChecker = new LogChecker();
+  #leaders: LeaderChecker = new LeaderChecker();
+  #logs: LogChecker = new LogChecker();
   readonly #explains: boolean;
   #states: StateChecker;
-  readonly #clamps: ClampChecker;
+  #clamps: ClampChecker;
   /** Of all regions. */
   readonly #regionLogs: RegionLogChecker;
   /** Partitions in which something has changed. */
   readonly #fed: Set<number> = new Set();
+  /** What the region's logs were called, ever. */
+  readonly #ownLogs: Set<number> = new Set();
   readonly #lastTerms: Map<number, number> = new Map();
   readonly #hashes: Map<string, StateHash> = new Map();
   /** By machine, partition and index: of the entry that it wrote there last, in which values of its feed stand. */
@@ -164,6 +166,21 @@ export class Observer {
       this.#hashes.delete(`${machine.name}/${partition}`);
   }
 
+  /** All machines have other disks, of a backup: terms, indexes and numbers of the region's logs are used once more. */
+  putBack(disks: ReadonlyMap<Machine, Writes>): void {
+    const logs = [...this.#ownLogs];
+    this.#leaders = new LeaderChecker();
+    this.#logs = new LogChecker();
+    this.#states = new StateChecker({ explains: this.#explains });
+    this.#clamps = new ClampChecker({ promises: false });
+    this.#hashes.clear();
+    for (const [machine, records] of disks) {
+      this.#regionLogs.putBack(folderOf(machine), logs);
+      for (const { key, value } of records) if (key.startsWith('l/')) this.#entry(machine, key, value);
+      this.durable(machine, records);
+    }
+  }
+
   /** One node goes on alone, and says so in its state and log without an entry: all others are gone, and nobody can differ. */
   standsAlone(): void {
     this.#logs.standsAlone();
@@ -175,7 +192,8 @@ export class Observer {
     const { generation, generations } = this.#hashOf(machine, partition);
     const stored = generations[generation as 0 | 1];
     if (stored.header === null) return;
-    const { applied, positions, modulus } = stored.header;
+    const { applied, positions, modulus, origin } = stored.header;
+    this.#ownLogs.add(origin);
     const { sum, records } = modulus === 0 ? stored : ownPart(stored, partition, modulus);
     // At the entry that splits it, a partition is first the whole and then a half.
     this.#judge(
@@ -277,7 +295,7 @@ export class Observer {
         key,
         value: bytes === null ? null : utf8Decode(bytes),
         version,
-        home: homeOf(stamp.replica),
+        home: stamp.replica === 0 ? -1 : homeOf(stamp.replica),
         typed,
         afterAt: this.#writtenAt.get(`${partition}/${index}`) ?? 0,
         beforeAt: this.#position(),

@@ -35,6 +35,19 @@ export interface RegionsPlan {
   /** Chance that a client goes on in another region, each time it thinks. */
   readonly moveChance: number;
   readonly link: LinkPlan;
+  /** Absent: all regions know each other from the start, and none is put back to a backup. */
+  readonly returns?: ReturnsPlan;
+}
+
+/** How regions lose each other and meet again. They are named by their index, from 0. */
+export interface ReturnsPlan {
+  /** By region: those that its settings name. */
+  readonly knows: readonly (readonly number[])[];
+  /** Then operators add as many as it takes for all to hear of all. */
+  readonly meetAtMs: number;
+  /** Then the regions fall into two sides, which evict each other. */
+  readonly partAtMs: readonly number[];
+  readonly restore: { readonly region: number; readonly backupAtMs: number; readonly atMs: number } | null;
 }
 
 export interface LinkPlan {

@@ -10,6 +10,8 @@ export interface HeaderFacts {
   readonly common: Uint8Array;
   /** How far each origin's log was applied, and from where on it is kept. */
   readonly positions: readonly LogPosition[];
+  /** The log that the region writes. */
+  readonly origin: number;
   /** The partition has the keys whose hash, modulo this, is its number; 0: it never began to split. */
   readonly modulus: number;
 }
@@ -38,7 +40,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
     reader.text();
     reader.u48();
   }
-  reader.u48();
+  const own = reader.u48();
   reader.varint();
   const positions: LogPosition[] = [];
   for (let left = reader.count(); left > 0; left--) {
@@ -77,7 +79,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
   const common = new Uint8Array(before + bytes.length - after);
   common.set(bytes.subarray(0, before));
   common.set(bytes.subarray(after), before);
-  return { applied, common, positions, modulus };
+  return { applied, common, positions, origin: own, modulus };
 }
 
 /** A region: where it is, its nodes, whether it was evicted, and what it reported last. */
@@ -102,11 +104,15 @@ function skipPositions(reader: ByteReader): void {
   }
 }
 
-/** What was taken away and has not been here: dots, then by key how far increments of each replica are gone. */
+/** What was taken away and has not been here: dots, then by key how far increments of each replica and generation are gone. */
 function skipTakenAway(reader: ByteReader): void {
   CausalContext.decode(reader);
   for (let left = reader.count(); left > 0; left--) {
     reader.text();
-    skipPositions(reader);
+    for (let sums = reader.count(); sums > 0; sums--) {
+      reader.u48();
+      reader.varint();
+      reader.varint();
+    }
   }
 }

@@ -54,7 +54,7 @@ export class System {
           shared,
           region,
           index,
-          regions: names.filter((name) => name !== region),
+          regions: names.filter((_, other) => plan.returns?.knows[index]?.includes(other) ?? other !== index),
           // The first region draws as if it were alone.
           random: index === 0 ? random : regionRandom(plan.seed, index),
           onLink: (machine, effects) => this.#carry(region, machine, effects),

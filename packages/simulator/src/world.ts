@@ -1,5 +1,14 @@
 import { assertPresent, type NodeId, type RegionId, type SeededRandom } from '@skerry/base';
-import type { Answer, ClientRequest, Effects, LinkEffects, RequestHandle, Seen } from '@skerry/replica';
+import type {
+  Answer,
+  ClientRequest,
+  ConflictEntry,
+  Effects,
+  LinkEffects,
+  RequestHandle,
+  Seen,
+  StorageRecord,
+} from '@skerry/replica';
 import type { DiskFailure } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';
 import { firstReplicaOf, Machine, nodeName, type MachineEvents } from './machine.ts';
@@ -7,6 +16,7 @@ import { Network } from './network.ts';
 import { Observer } from './observer.ts';
 import type { Plan } from './plan.ts';
 import { draw } from './range.ts';
+import { OwnWrites } from './returns/own-writes.ts';
 import type { Sometimes } from './sometimes.ts';
 import type { Shared } from './shared.ts';
 import type { Trace } from './trace.ts';
@@ -39,6 +49,14 @@ export interface ClientPort {
   answered(machine: Machine, answer: Effects['answers'][number]): boolean;
   /** Members, leaders or regions are others now. */
   learned(machine: Machine, effects: Effects): void;
+}
+
+export interface FirstLife {
+  /** Of the first event that clients saw after it. */
+  readonly position: number;
+  /** So many of the observer's changes are of it. */
+  readonly committedCount: number;
+  readonly ledger: readonly ConflictEntry[];
 }
 
 export interface WorldOptions {
@@ -79,6 +97,12 @@ export class World {
   onDiskFailure: (machine: Machine, failure: DiskFailure) => void = () => {};
   onWiped: (machine: Machine) => void = () => {};
   clientPort: ClientPort | null = null;
+  /** null: nobody asks for them in this world. */
+  readonly ownWrites: OwnWrites | null;
+  /** How it was when the region was put back to a backup; null: it never was. */
+  firstLife: FirstLife | null = null;
+  /** Clients begin no write here. */
+  isClosed = false;
   readonly #options: WorldOptions;
   readonly #clientNet: SeededRandom;
   readonly #open: Map<RequestHandle, OpenRequest> = new Map();
@@ -97,6 +121,7 @@ export class World {
     this.inParts = shared.inParts;
     this.evicted = shared.evicted;
     this.observer = new Observer(plan, shared);
+    this.ownWrites = plan.returns === undefined ? null : new OwnWrites();
     this.#clientNet = random.fork();
     const members = Array.from({ length: plan.nodeCount }, (_, i) => nodeName(index, i + 1));
     this.members = new Set(members);
@@ -165,6 +190,17 @@ export class World {
     this.onWiped(machine);
   }
 
+  /** All processes end, and their disks are those of a backup. What clients have open here comes to no end. */
+  putBack(disks: ReadonlyMap<Machine, readonly StorageRecord[]>, life: Omit<FirstLife, 'committedCount'>): void {
+    for (const [machine, records] of disks) {
+      this.ownWrites?.collect(machine);
+      this.crash(machine, true);
+      machine.putBack(records);
+    }
+    this.firstLife = { ...life, committedCount: this.observer.committed.length };
+    this.observer.putBack(disks);
+  }
+
   /** Sends a request; the answer or the loss is told later, or nothing ever is. */
   request(name: NodeId, request: ClientRequest, asker: Asker): RequestHandle {
     const handle = this.#nextHandle++;
@@ -230,7 +266,10 @@ export class World {
         if (this.clientPort?.answered(machine, answer) !== true) this.#answered(machine, answer);
       },
       onLearned: (machine, effects) => this.clientPort?.learned(machine, effects),
-      onBatch: (machine, writes) => this.observer.written(machine, writes),
+      onBatch: (machine, writes) => {
+        this.observer.written(machine, writes);
+        this.ownWrites?.collect(machine);
+      },
       onBatchDurable: (machine, writes) => this.observer.durable(machine, writes),
       onCrashInTurn: (machine) => this.onCrashInTurn(machine),
       onDiskFailure: (machine, failure) => this.onDiskFailure(machine, failure),

@@ -27,6 +27,7 @@ export async function seek(bug: PlantedBug, places: Places, seedsMax: number): P
     case 'bank':
     case 'placement':
     case 'splits':
+    case 'returns':
       return seekBySeeds(places, { seedsMax, worlds: bug.bench.kind });
     case 'raft':
       return seekByNetworks(places, seedsMax);
@@ -43,7 +44,7 @@ interface World {
 interface Worlds {
   readonly first: number;
   readonly count: number;
-  readonly worlds: 'simulator' | 'clients' | 'bank' | 'placement' | 'splits';
+  readonly worlds: 'simulator' | 'clients' | 'bank' | 'placement' | 'splits' | 'returns';
 }
 
 async function seekBySeeds(

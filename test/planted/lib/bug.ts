@@ -10,6 +10,8 @@ export type Bench =
   | { readonly kind: 'placement' }
   /** The same, and partitions split. */
   | { readonly kind: 'splits' }
+  /** The same, and regions evict each other, meet late, and are put back to backups. */
+  | { readonly kind: 'returns' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
   | { readonly kind: 'raft' }
   /** Unit tests: files, from the repository's folder. */
@@ -36,6 +38,7 @@ export const clients: Bench = { kind: 'clients' };
 export const bank: Bench = { kind: 'bank' };
 export const placement: Bench = { kind: 'placement' };
 export const splits: Bench = { kind: 'splits' };
+export const returningRegions: Bench = { kind: 'returns' };
 export const raft: Bench = { kind: 'raft' };
 
 export function tests(...files: string[]): Bench {

@@ -47,6 +47,8 @@ function benchName(bench: Bench): string {
       return 'simulator';
     case 'placement':
       return 'simulator, with placement';
+    case 'returns':
+      return 'simulator, with regions that return';
     case 'splits':
       return 'simulator, with splits';
     case 'clients':

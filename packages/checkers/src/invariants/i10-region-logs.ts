@@ -35,6 +35,14 @@ interface Known {
 export class RegionLogChecker {
   readonly #entries: Map<string, { readonly hash: number; readonly node: string }> = new Map();
   readonly #known: Map<string, Map<number, Known>> = new Map();
+  /** Logs of which a number may stand for two entries. */
+  readonly #reused: Set<number> = new Set();
+
+  /** A node is put back to a backup: it begins anew with what it has, and writes once more under numbers of its region's `logs`. */
+  putBack(node: string, logs: readonly number[]): void {
+    for (const name of this.#known.keys()) if (name.startsWith(`${node}/`)) this.#known.delete(name);
+    for (const origin of logs) this.#reused.add(origin);
+  }
 
   /** `hashes`: of the entries from `first` on, which the node now has. */
   stored(
@@ -43,6 +51,7 @@ export class RegionLogChecker {
   ): Violation | null {
     const known = this.#of(place, origin);
     known.ahead.push({ first, last: first + hashes.length - 1 });
+    if (this.#reused.has(origin)) return null;
     for (const [i, hash] of hashes.entries()) {
       const name = `${place.partition}/${origin}/${first + i}`;
       const other = this.#entries.get(name);

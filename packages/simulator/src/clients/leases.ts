@@ -36,7 +36,8 @@ export function holdLease(client: Caller): void {
     client.write(key, { kind: 'leaseRevoke', lease, key }, (end) => {
       if (!isApplied(end)) return;
       read((found) => {
-        if (found !== null) load.onAnomaly('lease', `${key} is there after its lease was revoked`);
+        if (found !== null && world.firstLife === null)
+          load.onAnomaly('lease', `${key} is there after its lease was revoked`);
       });
     });
   };

@@ -9,6 +9,8 @@ import { awaitReceipt } from './receipts.ts';
 type Typed = Exclude<ValueType, 'register'>;
 
 const keysPerType = 2;
+/** Keys that end so are deleted now and then, which the plain model does not know. */
+export const deletedSuffix = '-deleted';
 /** Elements of sets that are added and removed again and again; the others are added once. */
 const sharedElements = 3;
 
@@ -16,8 +18,10 @@ const sharedElements = 3;
 export function callTyped(client: Caller): void {
   const { random, load } = client;
   const type = randomPick(random, load.world.plan.types);
-  const key = `${type}-${randomInt(random, 1, keysPerType)}`;
+  const isDeleted = load.world.plan.returns !== undefined && randomChance(random, 0.5);
+  const key = `${type}-${randomInt(random, 1, keysPerType)}${isDeleted ? deletedSuffix : ''}`;
   const consistent = randomChance(random, 0.5);
+  if (isDeleted && randomChance(random, 0.3)) return client.write(key, { kind: 'delete', key, consistent }, () => {});
   switch (type) {
     case 'counter': {
       const amount = randomInt(random, -3, 9);

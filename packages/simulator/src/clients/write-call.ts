@@ -44,12 +44,15 @@ export class WriteCall {
   #over = false;
   #resolving = false;
   readonly #startMs: number;
+  readonly #life: World['firstLife'];
 
   constructor(options: WriteCallOptions, partition: number) {
     this.#options = options;
     this.#startMs = options.world.queue.nowMs;
     this.#ticket = `${options.world.region}:${partition}:${options.id.client}:${options.id.sequence}`;
-    this.#attempt(options.timeoutMs);
+    this.#life = options.world.firstLife;
+    if (options.world.isClosed) options.world.queue.after(1, () => this.#end({ kind: 'noEffect' }));
+    else this.#attempt(options.timeoutMs);
   }
 
   get #isQuorumless(): boolean {
@@ -57,8 +60,14 @@ export class WriteCall {
     return 'consistent' in operation && !operation.consistent;
   }
 
+  /** The region was put back to a backup since, and would take a retry for a new write. */
+  get #isOfLostLife(): boolean {
+    return this.#options.world.firstLife !== this.#life;
+  }
+
   #attempt(timeoutMs: number | null): void {
     const { world, operation, id, answeredBelow, pickNode, random } = this.#options;
+    if (this.#isOfLostLife) return this.#end({ kind: 'unknown' });
     const attempt = ++this.#attempts;
     const request = this.#resolving
       ? { operation: { kind: 'resolve' as const, ticket: this.#ticket }, timeoutMs: null }
@@ -77,6 +86,7 @@ export class WriteCall {
 
   #answered(answer: Answer, { label, seen, attempt }: { label: string; seen: Seen | null; attempt: number }): void {
     if (this.#over) return;
+    if (this.#isOfLostLife) return this.#end({ kind: 'unknown' });
     const { world, onAnomaly, random, timeoutMs } = this.#options;
     if (answer.kind === 'error') {
       if (refusals.has(answer.code)) {

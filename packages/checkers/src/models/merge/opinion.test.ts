@@ -1,0 +1,45 @@
+import { describe, expect, it } from 'vitest';
+import { judgeByRule, type RuledWrite } from './opinion.ts';
+
+/** Its stamp follows its name. */
+const write = (name: string, leaves: RuledWrite['leaves'], more: Partial<RuledWrite> = {}): RuledWrite => ({
+  name,
+  version: name,
+  leaves,
+  takes: [],
+  isSure: true,
+  isInLedger: false,
+  ...more,
+});
+
+describe('the second opinion on elements', () => {
+  const writes = [write('c', null, { takes: ['a'] }), write('a', 'element'), write('b', 'element')];
+
+  it('wants exactly those that nobody took away, in whatever order it hears of them', () => {
+    expect(judgeByRule(writes, ['b'])).toEqual([]);
+    expect(judgeByRule(writes, ['a', 'b'])).toEqual(['a is there, and was taken away by who had seen it']);
+    expect(judgeByRule(writes, [])).toEqual(['b is gone, and nobody took it away']);
+  });
+
+  it('leaves open what a write did that may be lost', () => {
+    const unsure = [write('a', 'element'), write('b', 'element', { takes: ['a'], isSure: false })];
+    for (const alive of [['a'], ['b']]) expect(judgeByRule(unsure, alive)).toEqual([]);
+  });
+});
+
+describe('the second opinion on registers', () => {
+  it('wants the latest, and the loser in a ledger', () => {
+    const writes = [write('a', 'register', { isInLedger: true }), write('b', 'register')];
+    expect(judgeByRule(writes, ['b'])).toEqual([]);
+    expect(judgeByRule(writes, ['a'])).toEqual(['b is gone, and is the latest']);
+    expect(judgeByRule([write('a', 'register'), write('b', 'register')], ['b'])).toEqual([
+      'a has lost by its stamp, and is in no ledger',
+    ]);
+  });
+
+  it('lets an older write live that a delete had not seen, and no other', () => {
+    const writes = [write('a', 'register'), write('b', 'register'), write('c', 'tombstone', { takes: ['b'] })];
+    expect(judgeByRule(writes, ['a'])).toEqual([]);
+    expect(judgeByRule(writes, ['b'])).toContain('b is there, and was taken away by who had seen it');
+  });
+});

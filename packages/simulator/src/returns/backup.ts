@@ -1,0 +1,126 @@
+import { randomChance, randomInt, type ReplicaId, type SeededRandom } from '@skerry/base';
+import { storedConflicts, storedPartitions, type StorageReader, type StorageRecord } from '@skerry/replica';
+import type { Counts } from '../clients/caller.ts';
+import type { Journal } from '../clients/journal.ts';
+import type { Machine } from '../machine.ts';
+import { headerFacts, type HeaderFacts } from '../state-header.ts';
+import type { System } from '../system.ts';
+import type { World } from '../world.ts';
+
+const lookEveryMs = 100;
+
+export interface BackupOptions {
+  readonly world: World;
+  readonly journal: Journal;
+  readonly counts: Counts;
+  readonly random: SeededRandom;
+}
+
+/** True if every disk of the region has the names of its logs. Nobody backs up a region that has not begun. */
+export function hasBegun({ machines, plan }: World): boolean {
+  return [...machines.values()].every(({ storage }) => {
+    const headers = headersOn(storage);
+    return headers.length === plan.partitionCount && headers.every(({ origin }) => origin !== 0);
+  });
+}
+
+function headersOn(storage: StorageReader): HeaderFacts[] {
+  return storedPartitions(storage).map(({ keys }) => headerFacts(storage.get(keys.header) as Uint8Array));
+}
+
+/** What the disks of one region hold at one moment. */
+export class Backup {
+  readonly #system: System;
+  readonly #options: BackupOptions;
+  readonly #disks: ReadonlyMap<Machine, readonly StorageRecord[]>;
+  /** By log: so many entries are in it. */
+  readonly #kept: Map<number, number> = new Map();
+
+  constructor(system: System, options: BackupOptions) {
+    this.#system = system;
+    this.#options = options;
+    const { machines, trace, region } = options.world;
+    trace.line(`backup of ${region}`);
+    this.#disks = new Map(
+      Array.from(machines.values(), (machine) => [
+        machine,
+        Array.from(machine.storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({
+          key,
+          value: value.slice(),
+        })),
+      ]),
+    );
+    for (const { storage } of machines.values()) {
+      for (const { origin, applied } of headersOn(storage).flatMap(({ positions }) => positions))
+        this.#kept.set(origin, Math.max(applied, this.#kept.get(origin) ?? 0));
+    }
+  }
+
+  /**
+   * All nodes start with these disks. As a rule they are told so, and clients go on at once. Where other regions have all that this one ever
+   * wrote, it may have to notice by itself; then clients are kept away until it is level with them, as docs/limits.md asks.
+   */
+  restore(): void {
+    const { world, journal, counts, random } = this.#options;
+    const { queue, sometimes, evicted } = this.#system;
+    world.trace.line(`${world.region} is put back`);
+    evicted.add(world.region);
+    const ledger = [...world.machines.values()].flatMap((machine) => {
+      const view = machine.replica?.partitionsForTests[0]?.turn.store ?? machine.storage;
+      return storedPartitions(machine.storage).flatMap((one) => [...storedConflicts(view, one, '')]);
+    });
+    world.putBack(this.#disks, { position: journal.position, ledger });
+    const isAllAbroad = world.ownWrites?.isAllWithin((partition, origin) => this.#heldAbroad(partition, origin));
+    const isTold = isAllAbroad !== true || randomChance(random, 0.3);
+    sometimes.saw(isTold ? 'region put back, and told' : 'region put back, and not told');
+    for (const machine of world.machines.values()) machine.isRestored = isTold;
+    world.ownWrites?.putBack(({ partition, origin }) =>
+      Math.max(this.#kept.get(origin) ?? 0, this.#heldAbroad(partition, origin)),
+    );
+    for (const entry of journal.entries) entry.forsaken ||= entry.region === world.index && entry.receipt === null;
+    for (const update of journal.updates) update.forsaken ||= update.region === world.index;
+    for (const machine of world.machines.values())
+      queue.after(randomInt(random, 1, 500), () => {
+        if (!machine.isUp) world.start(machine);
+      });
+    if (isTold) return;
+    world.isClosed = true;
+    counts.open++;
+    this.#openWhenLevel();
+  }
+
+  /** What another region has on a disk stays, whatever happens. */
+  #heldAbroad(partition: number, origin: ReplicaId): number {
+    const machines = this.#system.machines.filter((machine) => !this.#disks.has(machine));
+    return Math.max(
+      0,
+      ...machines.map(({ replica }) => replica?.partitionsForTests[partition]?.state.regions.applied(origin) ?? 0),
+    );
+  }
+
+  #openWhenLevel(): void {
+    const { world, counts } = this.#options;
+    world.queue.after(lookEveryMs, () => {
+      if (!this.#isLevel()) return this.#openWhenLevel();
+      world.trace.line(`${world.region} takes clients again`);
+      world.isClosed = false;
+      counts.open--;
+    });
+  }
+
+  /** All its nodes hear all other regions, and have all that those have of its logs. */
+  #isLevel(): boolean {
+    const { worlds, machines } = this.#system;
+    const { region } = this.#options.world;
+    return [...this.#disks.keys()].every(({ replica }) => {
+      if (replica?.regions().filter(({ state }) => state === 'up').length !== worlds.length - 1) return false;
+      return replica.partitionsForTests.every(({ id, state }) =>
+        machines.every((other) =>
+          other.replica?.partitionsForTests[id]?.state.regions
+            .list()
+            .every((log) => log.region !== region || log.applied <= state.regions.applied(log.origin)),
+        ),
+      );
+    });
+  }
+}

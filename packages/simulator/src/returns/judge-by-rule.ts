@@ -1,0 +1,57 @@
+import { judgeByRule, type RuledWrite } from '@skerry/checkers';
+import { dotToText, stampToText, takenAway, valueDots, type OperationBody, type Value } from '@skerry/crdt';
+import { textOf } from '../clients/caller.ts';
+import type { Conflict } from '../judge-merges.ts';
+import type { System } from '../system.ts';
+import type { RunViolation } from '../violation.ts';
+import type { OwnWrite } from './own-writes.ts';
+
+/** Counters and documents are not judged here: their writes are not alive one by one. */
+const judged = /^(k\d|multiRegister-|set-|flag-)/;
+
+/** The second opinion: the model of the merge rule joins all that the regions wrote, and the real regions must have come to that. */
+export function judgeByModel(system: System, conflicts: readonly Conflict[]): RunViolation[] {
+  const byKey = new Map<string, RuledWrite[]>();
+  const add = (key: string, write: RuledWrite): void => {
+    if (judged.test(key)) byKey.set(key, [...(byKey.get(key) ?? []), write]);
+  };
+  const lost = new Set(conflicts.map(({ key, loser }) => `${key}=${loser}`));
+  const logged = new Set<string>();
+  for (const write of system.worlds.flatMap(({ ownWrites }) => ownWrites?.all ?? [])) {
+    const { body } = write.op;
+    const ruled = ruledOf(write, body.type === 'register' && lost.has(`${write.key}=${textOf(body.value)}`));
+    logged.add(`${write.key} ${ruled.version}`);
+    add(write.key, ruled);
+  }
+  for (const { observer, index } of system.worlds) {
+    for (const { key, version, home, typed } of observer.committed) {
+      if (home !== index || typed || logged.has(`${key} ${version}`)) continue;
+      // It stands in no log: all that is known of it is that older registers may lose to it.
+      add(key, { name: version, version, leaves: 'tombstone', takes: [], isSure: false, isInLedger: false });
+    }
+  }
+  return [...byKey].flatMap(([key, writes]) =>
+    judgeByRule(writes, aliveAt(system, key)).map((problem) => ({ invariant: 'rule', message: `${key}: ${problem}` })),
+  );
+}
+
+function ruledOf({ op: { dot, stamp, body }, isSure }: OwnWrite, isInLedger: boolean): RuledWrite {
+  const takes = takenAway(body).dots.map(dotToText);
+  return { name: dotToText(dot), version: stampToText(stamp), leaves: leftBy(body), takes, isSure, isInLedger };
+}
+
+function leftBy(body: OperationBody): RuledWrite['leaves'] {
+  if (body.type === 'delete') return body.parts.some(({ type }) => type === 'register') ? 'tombstone' : null;
+  if (body.type === 'register') return body.value === null ? 'tombstone' : 'register';
+  return 'action' in body && (body.action === 'remove' || body.action === 'disable') ? null : 'element';
+}
+
+/** All nodes have the same by now, or the world is not whole. */
+function aliveAt({ machines }: System, key: string): string[] {
+  const states = machines[0]?.replica?.partitionsForTests ?? [];
+  const value: Value | undefined = states
+    .map(({ state }) => state.values.read(key)?.value)
+    .find((one) => one !== undefined);
+  const parts = (value?.parts ?? []).filter((part) => part.type !== 'register' || part.value !== null);
+  return valueDots({ parts }).map(dotToText);
+}

@@ -1,0 +1,109 @@
+import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import type { ControlOperation } from '@skerry/replica';
+import { ask } from '../clients/asking.ts';
+import type { Counts } from '../clients/caller.ts';
+import type { Links } from '../links.ts';
+import type { ReturnsPlan } from '../plan-regions.ts';
+import type { System } from '../system.ts';
+import type { World } from '../world.ts';
+
+type RegionOperation = Extract<ControlOperation, { kind: 'addRegion' | 'evictRegion' }>;
+
+export interface OperatorsOptions {
+  readonly plan: ReturnsPlan;
+  readonly links: Links;
+  readonly counts: Counts;
+  readonly random: SeededRandom;
+}
+
+/** The operators of all regions: they add regions that theirs does not know, and evict those that they cannot reach. */
+export class Operators {
+  readonly #system: System;
+  readonly #options: OperatorsOptions;
+
+  constructor(system: System, options: OperatorsOptions) {
+    this.#system = system;
+    this.#options = options;
+    const { queue, worlds } = system;
+    const { plan } = options;
+    for (const world of worlds) world.inParts.add(world.region);
+    if (worlds.some(({ index }) => (plan.knows[index]?.length ?? 0) < worlds.length - 1)) {
+      // Deletes are forgotten without a region that is not known, as without one that is evicted.
+      for (const { region } of worlds) system.evicted.add(region);
+      queue.at(plan.meetAtMs, () => this.#introduce());
+    }
+    for (const atMs of plan.partAtMs) queue.at(atMs, () => this.#part());
+  }
+
+  /** Each region and one of those before it come to know each other. Of the others they hear. */
+  #introduce(): void {
+    const { worlds, queue, sometimes } = this.#system;
+    const { plan, random } = this.#options;
+    for (const one of worlds.slice(1)) {
+      const other = randomPick(random, worlds.slice(0, one.index));
+      for (const [by, { region, index }] of [
+        [one, other],
+        [other, one],
+      ] as const) {
+        if (plan.knows[by.index]?.includes(index) === true) continue;
+        const operation = { kind: 'addRegion', region, urls: [`ws://${region}`] } as const;
+        queue.after(randomInt(random, 0, 1_000), () => this.#order(by, operation, () => sometimes.saw('region added')));
+      }
+    }
+  }
+
+  /** Two sides do not reach each other for some seconds. One region evicts one of the other side at least; maybe all evict all. */
+  #part(): void {
+    const { worlds, queue, trace } = this.#system;
+    const { links, random } = this.#options;
+    const first = randomPick(random, worlds);
+    const second = randomPick(
+      random,
+      worlds.filter((one) => one !== first),
+    );
+    const side = new Set(worlds.filter((one) => one === first || (one !== second && randomChance(random, 0.5))));
+    const evictChance = randomPick(random, [0.3, 1]);
+    const forMs = randomInt(random, 500, 5_000);
+    trace.line(`fault ${[...side].map(({ region }) => region).join(' ')} apart for ${forMs}`);
+    for (const by of worlds) {
+      for (const other of worlds.filter((one) => side.has(one) !== side.has(by))) {
+        links.cut(by.region, other.region);
+        queue.after(forMs, () => links.heal(by.region, other.region));
+        if ((by === first && other === second) || randomChance(random, evictChance)) this.#evict(by, other);
+      }
+    }
+  }
+
+  #evict(by: World, { region }: World): void {
+    const { evicted, sometimes } = this.#system;
+    evicted.add(region);
+    this.#order(by, { kind: 'evictRegion', region }, () => sometimes.saw('region evicted'));
+  }
+
+  /** Asks until it is done: a region that is not known yet cannot be evicted. */
+  #order(world: World, operation: RegionOperation, onDone: () => void): void {
+    const { counts, random } = this.#options;
+    counts.open++;
+    ask({
+      world,
+      random,
+      request: { operation, timeoutMs: 3_000 },
+      pickNode: ({ members }) => randomPick(random, [...members]),
+      onAnswer: (answer) => {
+        if (answer.kind !== 'done') return false;
+        counts.open--;
+        world.trace.line(`${world.region} has done ${operation.kind} ${operation.region}`);
+        onDone();
+        return true;
+      },
+    });
+  }
+
+  /** A region that was put back may have forgotten whom it was told of. */
+  introduceAgain(world: World): void {
+    const { plan } = this.#options;
+    for (const { region, index } of this.#system.worlds)
+      if (index !== world.index && plan.knows[world.index]?.includes(index) !== true)
+        this.#order(world, { kind: 'addRegion', region, urls: [`ws://${region}`] }, () => {});
+  }
+}

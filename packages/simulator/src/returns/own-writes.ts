@@ -1,0 +1,52 @@
+import { replicaId, type ReplicaId } from '@skerry/base';
+import type { Operation } from '@skerry/crdt';
+import { decodeRegionEntry } from '@skerry/replica';
+import type { Machine } from '../machine.ts';
+
+/** An effect that a region committed first, and where it stands in that region's log. */
+export interface OwnWrite {
+  readonly key: string;
+  readonly op: Operation;
+  readonly partition: number;
+  readonly origin: ReplicaId;
+  readonly number: number;
+  /** False: its region was put back to before it, and no other one was known to have it. */
+  isSure: boolean;
+}
+
+/** All that a region ever had in its own logs, read before they are cut. A region that knows of no other one logs nothing. */
+export class OwnWrites {
+  readonly all: OwnWrite[] = [];
+  /** By partition and log: so many entries are read. */
+  readonly #read: Map<string, number> = new Map();
+
+  collect({ replica }: Machine): void {
+    for (const { id, state } of replica?.partitionsForTests ?? []) {
+      const { origin } = state.header;
+      const log = `${id}/${origin}`;
+      const last = state.regions.received(origin);
+      for (let number = (this.#read.get(log) ?? 0) + 1; number <= last; number++) {
+        const [entry] = state.values.log.read(origin, number, 0);
+        // This node has it by a snapshot, and another one as an entry.
+        if (entry === undefined) continue;
+        this.#read.set(log, number);
+        for (const { key, op } of decodeRegionEntry(entry.slice()).effects)
+          this.all.push({ key, op, partition: id, origin, number, isSure: true });
+      }
+    }
+  }
+
+  /** True if no log is longer than that. */
+  isAllWithin(lengthOf: (partition: number, origin: ReplicaId) => number): boolean {
+    return [...this.#read].every(([log, count]) => {
+      const [partition = 0, origin = 0] = log.split('/').map(Number);
+      return count <= lengthOf(partition, replicaId(origin));
+    });
+  }
+
+  /** The region begins again at an earlier place of its logs. `keptOf`: so many entries of a log are in its backup, or abroad. */
+  putBack(keptOf: (write: OwnWrite) => number): void {
+    for (const write of this.all) write.isSure &&= write.number <= keptOf(write);
+    this.#read.clear();
+  }
+}

@@ -1,0 +1,40 @@
+import type { Counts } from '../clients/caller.ts';
+import type { Journal } from '../clients/journal.ts';
+import { regionRandom, type System } from '../system.ts';
+import { Backup, hasBegun } from './backup.ts';
+import { Operators } from './operators.ts';
+
+/** Clients go on for so long in a region that was put back, once they are let in. */
+const afterOpeningMs = 1_500;
+const closedMsMax = 60_000;
+
+/** Sets going what `plan.returns` says. */
+export function startReturns(system: System, { journal, counts }: { journal: Journal; counts: Counts }): void {
+  const { plan, links, queue, worlds } = system;
+  if (plan.returns === undefined || links === null) return;
+  const random = regionRandom(plan.seed, 21);
+  const operators = new Operators(system, { plan: plan.returns, links, counts, random });
+  const { restore } = plan.returns;
+  const world = restore === null ? undefined : worlds[restore.region];
+  if (restore === null || world === undefined || restore.atMs >= plan.safetyMs) return;
+  const backUp = (): void => {
+    if (queue.nowMs > restore.atMs) return;
+    if (!hasBegun(world)) return queue.after(100, backUp);
+    const backup = new Backup(system, { world, journal, counts, random });
+    queue.at(restore.atMs, () => {
+      backup.restore();
+      operators.introduceAgain(world);
+    });
+  };
+  queue.at(restore.backupAtMs, backUp);
+}
+
+/** Call it when the faults are over: a region that was put back late, or is still closed, gets its share of calls, too. */
+export async function runUntilOpen(system: System): Promise<void> {
+  const { queue, worlds } = system;
+  if (worlds.every(({ firstLife }) => firstLife === null)) return;
+  const isClosed = (): boolean => worlds.some((world) => world.isClosed);
+  const endMs = queue.nowMs + closedMsMax;
+  while (isClosed() && queue.nowMs < endMs) await system.run(queue.nowMs + 100);
+  await system.run(queue.nowMs + afterOpeningMs);
+}
