@@ -28,6 +28,7 @@ import { manySockets } from './many-sockets.ts';
 import { membership } from './membership.ts';
 import { migration } from './migration.ts';
 import { mixedBuilds } from './mixed-builds.ts';
+import { mixedRegions } from './mixed-regions.ts';
 import { mixedVersions } from './mixed-versions.ts';
 import { minorityWrites } from './minority.ts';
 import { oddClients } from './odd-clients.ts';
@@ -94,6 +95,7 @@ export const scenarios: readonly Scenario[] = [
   oddClients,
   mixedVersions,
   mixedBuilds,
+  mixedRegions,
   migration,
   membership,
   lostFolders,

@@ -8,7 +8,7 @@ import type { RegionNode, Status } from './region-node.ts';
 import type { LinkKind } from './scenario.ts';
 import { until } from './until.ts';
 
-export interface ClusterOptions extends Pick<RegionOptions, 'settings' | 'env' | 'nodeArgs' | 'onMessage'> {
+export interface ClusterOptions extends Pick<RegionOptions, 'bin' | 'settings' | 'env' | 'nodeArgs' | 'onMessage'> {
   /** Nodes of each region; default three regions of three. */
   readonly sizes?: readonly number[];
   readonly link?: LinkKind;
