@@ -22,7 +22,7 @@ interface KeyCase {
   /** Written by everyone's agreement before the cut; null: nothing. */
   readonly base: string | null;
   readonly steps: readonly Step[];
-  /** As DESIGN section 3 has it: what the key holds in the end on all nodes. */
+  /** What the key holds in the end on all nodes. */
   readonly end: string | null;
   /** What becomes of the minority's writes, in their order. */
   readonly receipts: readonly string[];

@@ -63,7 +63,7 @@ function importProblem({ file, from, layer, specifier }: ImportQuestion): string
     if (deep !== undefined) return `${specifier} goes past the index.ts of ${to}: import @skerry/${to}`;
     return layer.packages.includes(to)
       ? null
-      : `${from} may not import ${to}: see infra/layers.json and DESIGN section 7`;
+      : `${from} may not import ${to}: see infra/layers.json and ARCHITECTURE.md`;
   }
   const name = specifier.startsWith('node:')
     ? 'node'

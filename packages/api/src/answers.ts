@@ -5,7 +5,7 @@ import type { ValueView } from './value-types.ts';
 export type Outcome = 'applied' | 'refused' | 'notApplied' | 'undecided';
 export type ReceiptState = 'accepted' | 'promoted' | 'merged' | 'superseded' | 'rejected' | 'unknown';
 
-/** The answer to a read or write of one key; DESIGN section 2. */
+/** The answer to a read or write of one key; docs/client.md. */
 export interface KeyAnswer {
   readonly kind: 'key';
   readonly valid: boolean;

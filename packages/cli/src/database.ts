@@ -138,7 +138,7 @@ export type Change =
 /** Changes the draft in place. */
 export type DocumentEdit = (draft: Record<string, unknown>, text: TextEdits) => void;
 
-/** The answer to a call on one key; DESIGN section 2. */
+/** The answer to a call on one key; docs/client.md. */
 export interface Answered {
   /** The version's parts, for display. */
   readonly stamp?: object | null;

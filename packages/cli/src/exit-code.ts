@@ -1,6 +1,6 @@
 import type { SkerryError } from '@skerry/client';
 
-/** Exit codes of every `skerry` command; DESIGN section 8. */
+/** Exit codes of every `skerry` command; docs/cli.md. */
 export const exitCode = {
   valid: 0,
   /** Wrong usage, no connection, a typed error from the cluster. */

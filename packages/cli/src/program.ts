@@ -219,7 +219,7 @@ async function reportTypedError(error: SkerryError, terminal: Terminal): Promise
   return httpStatus === 404 || httpStatus === 409 || httpStatus === 412 ? exitCode.refused : exitCode.failure;
 }
 
-/** A node's exit codes (DESIGN's are smaller): it must end even where a disk that hangs keeps handles open. */
+/** A node's exit codes (those of other commands are smaller): it must end even where a disk that hangs keeps handles open. */
 const nodeExitCodeMin = 64;
 
 /** The program's entry: runs what the process was called with. */

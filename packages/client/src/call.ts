@@ -91,7 +91,7 @@ export class Call {
 
   /**
    * The region that this was sent to is given up. Another one must not be asked about a write that this one may have
-   * applied (DESIGN section 2); everything else may be sent there.
+   * applied (docs/client.md); everything else may be sent there.
    */
   regionLost(nowMs: number): CallAction {
     const action = this.lost(nowMs);

@@ -5,7 +5,7 @@ const keptMs = 10_000;
 
 /**
  * Partitions that this client writes without a quorum. The node that took such a write promotes it before it serves a consistent
- * call of the key (DESIGN section 3); another node may not have heard of it. So their calls all go to that node.
+ * call of the key; another node may not have heard of it. So their calls all go to that node.
  */
 export class LocalWrites {
   readonly #token: SessionToken;

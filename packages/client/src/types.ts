@@ -5,7 +5,7 @@ import type { ConflictEntry, EarlierView, Outcome, ReceiptState, ValueView } fro
 export type Form = 'text' | 'bytes';
 export type ValueOf<F extends Form> = F extends 'bytes' ? Uint8Array : string;
 
-/** The answer to a call on one key; DESIGN section 2. */
+/** The answer to a call on one key; docs/client.md. */
 export interface Response<V = string> {
   /** The call did what it promises. False after a timeout and, for a swap, a mismatch. */
   readonly valid: boolean;

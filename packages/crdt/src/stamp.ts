@@ -105,7 +105,7 @@ export function stampAfter(floor: Stamp, nowMs: number, replica: ReplicaId): Sta
 }
 
 /**
- * DESIGN 3.3: the final stamp of a write, at most `limitMs` whatever the writer's clock said, so that one write from
+ * The final stamp of a write, at most `limitMs` whatever the writer's clock said, so that one write from
  * a clock in the future cannot win for ever. `floor` is the last result for the same replica (null for the first):
  * the result lies above it, which keeps the order of that replica's writes when several are clamped to one limit.
  *

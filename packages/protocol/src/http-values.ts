@@ -28,7 +28,7 @@ interface JsonKinds {
 type Types = typeof valueTypes;
 
 /**
- * JSON of values of all types, and of what regions tell (DESIGN section 5). Bytes are text; if any of one value is not
+ * JSON of values of all types, and of what regions tell (docs/http.md). Bytes are text; if any of one value is not
  * UTF-8, all of it is base64 and `encoding` says so. Documents are always base64.
  */
 export type HttpView = {

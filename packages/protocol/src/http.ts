@@ -4,7 +4,7 @@ import { httpViewSchema, type HttpView } from './http-values.ts';
 import type { Outcome, ReceiptState } from '@skerry/api';
 
 /**
- * Bodies of the HTTP face (DESIGN section 8). JSON carries a value as text; bytes that are not UTF-8 as base64, and then
+ * Bodies of the HTTP face (docs/http.md). JSON carries a value as text; bytes that are not UTF-8 as base64, and then
  * `encoding` says so. A body of `PUT` is the value itself.
  */
 export interface HttpKeyResponse {

@@ -274,7 +274,7 @@ export class Spread implements ShareServer {
     return named !== null && this.#parts.partitions[id]?.pending.find(named.dot) != null;
   }
 
-  /** Whoever serves a consistent call first has promoted what it keeps for the keys (DESIGN section 3), also for holders elsewhere. */
+  /** Whoever serves a consistent call first has promoted what it keeps for the keys, also for holders elsewhere. */
   #whenPromoted(
     operation: ClientRequest['operation'],
     partitions: readonly PartitionId[],

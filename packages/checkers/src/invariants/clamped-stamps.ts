@@ -1,7 +1,7 @@
 import type { Violation } from './facts.ts';
 
 /**
- * DESIGN section 3.3: no committed stamp lies further ahead than the leader's clock and the skew that clocks may have, which
+ * No committed stamp lies further ahead than the leader's clock and the skew that clocks may have, which
  * the leader writes into each entry as a limit. Between regions stamps may come from anywhere, so it speaks of one region.
  */
 export class ClampChecker {

@@ -42,7 +42,7 @@ describe('the layout of a dev cluster', () => {
     expect(() => planDevCluster({ ...options, ...change })).toThrow(message);
   });
 
-  test('prints the ready line that DESIGN section 8 shows', () => {
+  test('prints the ready line that scripts wait for', () => {
     const report = JSON.stringify(readyReport(planDevCluster({ ...options, sizes: [1] })));
     expect(report).toBe(
       '{"ready":true,"regions":[{"name":"region-1","nodes":[{"name":"region-1-1","client":"ws://127.0.0.1:7110","admin":"http://127.0.0.1:7112"}]}]}',

@@ -22,7 +22,7 @@ export interface LawOptions<View> {
   readonly runs?: number;
 }
 
-/** The laws of DESIGN section 5 as tests of one type. */
+/** The laws of merging as tests of one type. */
 export function testLaws<View>({ requests, view, model, runs = 80 }: LawOptions<View>): void {
   const merge = (a: Value, b: Value): Value => mergeValues(a, b).state;
   const pick = (states: readonly Value[], at: number): Value => states[at % states.length]!;

@@ -12,7 +12,7 @@ interface Mirror {
   applied: number;
 }
 
-/** What must hold whatever happens (DESIGN, section 6: I1, I2; the paper, figure 3), seen from outside of `Raft`. */
+/** What must hold whatever happens (docs/guarantees.md: I1, I2; the paper, figure 3), seen from outside of `Raft`. */
 export class SafetyChecker {
   readonly #mirrors = new Map<NodeId, Mirror>();
   readonly #leaders = new Map<Term, NodeId>();

@@ -24,7 +24,7 @@ interface Made {
 const keptMax = 64;
 
 /**
- * The committed value merged with the pending writes held here (DESIGN section 1); null: nothing is known. Who writes a key
+ * The committed value merged with the pending writes held here; null: nothing is known. Who writes a key
  * without a quorum over and over asks each time: so views are kept until something is applied, and what was written since is
  * added to them.
  */

@@ -6,7 +6,7 @@ import { get, set, valueOf, World } from '../testing/world.ts';
 const receiptOf = (answer: Answer | undefined): string => (answer?.kind === 'key' ? (answer.receipt ?? '') : '');
 const conflicts = { kind: 'conflicts', prefix: '', limit: 100 } as const;
 
-describe('quorum-less writes (DESIGN section 3)', () => {
+describe('quorum-less writes', () => {
   it('I5: answers only when the write is durable, and has it after a crash', () => {
     const world = new World();
     world.awaitLeader();

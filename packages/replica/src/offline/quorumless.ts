@@ -40,7 +40,7 @@ export interface Holder extends OfflineCore {
 
 type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
 
-/** Accepts writes without quorum (DESIGN section 3.1): a stamp above all that this node has seen, a dot, and a sync. */
+/** Accepts writes without quorum: a stamp above all that this node has seen, a dot, and a sync. */
 export class Quorumless {
   readonly #turn: Turn;
   readonly #clock: HybridClock;

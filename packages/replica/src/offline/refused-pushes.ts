@@ -14,7 +14,7 @@ interface Range {
 
 /**
  * Pushed writes that this node had no room for, by the node that accepted them. What that one wrote after them has to wait, or it
- * might be promoted from here without them: holders hand over in dot order (DESIGN section 3.3). Dots leave no holes.
+ * might be promoted from here without them: holders hand over in dot order. Dots leave no holes.
  */
 export class RefusedPushes {
   readonly #ranges: Map<ReplicaId, Range> = new Map();

@@ -17,7 +17,7 @@ interface Ask {
   readonly asking: Asking;
 }
 
-/** Reads that merge the local views of `r` nodes (DESIGN section 3.2); pending writes they bring are kept: read repair. */
+/** Reads that merge the local views of `r` nodes; pending writes they bring are kept: read repair. */
 export class ViewReads {
   readonly #turn: Turn;
   readonly #asks: Map<number, Ask> = new Map();

@@ -46,7 +46,7 @@ export interface RegionNews {
 }
 
 /**
- * What the leaders of one partition in two regions say to each other (DESIGN section 4). All of it may be lost, repeated,
+ * What the leaders of one partition in two regions say to each other (docs/regions.md). All of it may be lost, repeated,
  * reordered and late.
  */
 export type LinkMessage =

@@ -4,7 +4,7 @@ import { get, set, swap, valueOf, World } from '../testing/world.ts';
 
 const ticketOf = (answer: Answer | undefined): string => (answer?.kind === 'key' ? (answer.ticket ?? '') : '');
 
-describe('outcomes (DESIGN section 2)', () => {
+describe('outcomes', () => {
   it('a node without quorum answers notApplied and puts nothing in a log', () => {
     const world = new World();
     world.awaitLeader();

@@ -183,7 +183,7 @@ export class Values {
     };
   }
 
-  /** DESIGN section 3.3 and 3.4: the final stamp, the merge, and what the receipt says of it. Its dot is new. */
+  /** A promotion: the final stamp, the merge, and what the receipt says of it. Its dot is new. */
   promote(write: Promotion): ReceiptRecord {
     const given = this.#clamp(write.op.stamp);
     // Of a register that is there, stamps decide, and whether the write saw it.

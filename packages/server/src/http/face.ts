@@ -46,7 +46,7 @@ const stopping = ['STOPPING', 'the node is starting or shutting down'] as const;
 /** For the answers that are given when the time of a stop is over to reach their callers. */
 const lastWordsMs = 250;
 
-/** The HTTP API of DESIGN section 8, on the port where clients also connect by WebSocket. */
+/** The HTTP API (docs/http.md), on the port where clients also connect by WebSocket. */
 export class HttpFace {
   readonly app: FastifyInstance;
   readonly #region: string;

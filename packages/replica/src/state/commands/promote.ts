@@ -13,7 +13,7 @@ export const promotions: Changes<PromoteCommand> = {
   promote: { code: 8, fields: { id: commandId, write: promotionLayout }, apply: promote },
 };
 
-/** DESIGN section 3: each dot takes effect once; the merge rule of the key's type decides. */
+/** Each dot takes effect once; the merge rule of the key's type decides. */
 function promote(machine: Machine, { id, write }: PromoteCommand): void {
   const { header, outcome, sessions, receipts, values } = machine;
   const { key, op } = write;
