@@ -149,8 +149,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/turn/restored.ts',
-        find: 'return this.#lastDots.has(origin);',
-        replace: 'return this.#lastDots.get(origin) === -1;',
+        find: 'return origin !== 0 && this',
+        replace: 'return origin === -1 && this',
       },
     ],
     bench: returningRegions,

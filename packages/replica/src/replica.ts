@@ -130,7 +130,7 @@ export class Replica {
     const { slices, restored, options } = this.#turn;
     const partitions = Array.from({ length: slices.count }, (_, index) => this.#open(index as PartitionId));
     if (options.restoredAs === undefined) return partitions;
-    const logs = partitions.map(({ state }) => state.header);
+    const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
     restored.note(options.restoredAs, logs);
     this.#quorumless.beginAnew();
     return partitions;

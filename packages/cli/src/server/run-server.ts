@@ -25,7 +25,7 @@ const stopGraceMs = 2_000;
 const givenUp: Record<StartOrder, string> = {
   newRegion: 'asks no other voter whether the region exists; what only those hold that cannot be reached is lost',
   soleSurvivor: 'goes on with its own data and without the other members; what only they hold is lost',
-  restored: 'goes on from a backup, under new names; its region takes consistent writes once all its nodes are up',
+  restored: 'takes its folder for a backup, and writes under new names; once it is ready, start it without --restored',
 };
 
 /** Runs a node until it is told to stop or cannot go on; resolves to the exit code of its process. */

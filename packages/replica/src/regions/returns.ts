@@ -166,11 +166,13 @@ export class Returns {
     const { state, proposals, turn } = this.#partition;
     if (origin !== state.header.origin || origin === this.#ending) return;
     this.#isLogReplaced = true;
-    const commands = this.isToGoByNames ? [{ kind: 'goByNames' } as const] : [];
+    // An operator who says that the folders are backups starts all nodes with a build that understands this: none is waited for.
+    const mayBegin = proposals.isLogOver ? !goesByNames(state.header) : this.isToGoByNames;
+    const commands = mayBegin ? [{ kind: 'goByNames' } as const] : [];
     if (commands.length === 0 && !goesByNames(state.header)) return;
     this.#setBacks++;
     const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
-    const keptDots = turn.restored.keptDots(origin);
+    const keptDots = turn.restored.keptDots(this.#partition.id, origin);
     if (proposals.proposeTogether([...commands, { kind: 'nextLog', ended: origin, at, keptDots }]))
       this.#ending = origin;
   }

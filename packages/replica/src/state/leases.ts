@@ -2,6 +2,9 @@ import { ByteReader, ByteWriter } from '@skerry/base';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
+/** Begins the name of a leader's note (`writes/lease-ends.ts`); no client may name a lease so. */
+export const noteMark = '~';
+
 interface Lease {
   readonly ttlMs: number;
   /** In cluster time. */
@@ -65,6 +68,13 @@ export class Leases {
   namesFrom(mark: string): string[] {
     const { from, to } = this.#keys.range('e');
     return Array.from(this.#store.scan({ from: this.#keys.lease(mark), to }), ({ key }) => key.slice(from.length));
+  }
+
+  /** The time of all leases is over, and no renewal gives them more. */
+  endAll(clusterMs: number): void {
+    const notes = new Set(this.namesFrom(noteMark));
+    for (const lease of this.namesFrom(''))
+      if (!notes.has(lease)) this.extend(lease, { ttlMs: 0, order: this.find(lease)?.order ?? 0 }, clusterMs);
   }
 
   /** Removes the lease itself; the caller deletes its keys first. */

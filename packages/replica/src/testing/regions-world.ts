@@ -10,6 +10,8 @@ export interface RegionsOptions {
   /** Nodes of each region. */
   readonly nodes?: readonly number[];
   readonly partitionCount?: number;
+  /** See `ReplicaOptions`. */
+  readonly replication?: number;
   readonly seed?: number;
   readonly timing?: Partial<ReplicaTiming>;
   readonly limits?: Partial<ReplicaLimits>;
@@ -74,6 +76,7 @@ export class RegionsWorld {
           replicaBase: (index + 1) * 1_000,
           seed: (options.seed ?? 1) * 31 + index,
           partitionCount: options.partitionCount ?? 1,
+          ...(options.replication === undefined ? {} : { replication: options.replication }),
           linkHasLog: options.linkHasLog ?? false,
           timing: options.timing ?? {},
           limits: options.limits ?? {},

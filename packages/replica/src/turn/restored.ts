@@ -1,8 +1,8 @@
-import { ByteReader, ByteWriter, replicaId, type ReplicaId } from '@skerry/base';
+import { ByteReader, ByteWriter, replicaId, type PartitionId, type ReplicaId } from '@skerry/base';
 import { restoredKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
-/** A log of this region, and how many of its dots were given as far as a disk knows. */
+/** The log of this region in one partition, and how many of its dots were given as far as a disk knows. Origin 0: it has none. */
 export interface LogOnDisk {
   readonly origin: ReplicaId;
   readonly lastDot: number;
@@ -16,37 +16,39 @@ export class Restored {
   /** Under which this node numbers its quorum-less writes. */
   writer: ReplicaId;
   readonly #store: StagedStore;
-  readonly #lastDots: Map<ReplicaId, number> = new Map();
+  /** By partition. */
+  #logs: readonly LogOnDisk[] = [];
 
   constructor(replica: ReplicaId, store: StagedStore) {
     this.#store = store;
-    const record = store.get(restoredKey);
     this.writer = replica;
+    const record = store.get(restoredKey);
     if (record === undefined) return;
     const reader = new ByteReader(record);
     this.writer = replicaId(reader.u48());
-    while (reader.remaining > 0) this.#lastDots.set(replicaId(reader.u48()), reader.varint());
+    this.#logs = Array.from({ length: reader.count() }, () => ({
+      origin: replicaId(reader.u48()),
+      lastDot: reader.varint(),
+    }));
   }
 
   /** The node is told so now. */
   note(writer: ReplicaId, logs: readonly LogOnDisk[]): void {
     this.writer = writer;
-    this.#lastDots.clear();
-    // Both halves of a split go on with the log of the whole.
-    for (const { origin, lastDot } of logs)
-      if (origin !== 0) this.#lastDots.set(origin, Math.min(lastDot, this.#lastDots.get(origin) ?? lastDot));
-    const record = new ByteWriter().u48(writer);
-    for (const [origin, lastDot] of this.#lastDots) record.u48(origin).varint(lastDot);
+    this.#logs = logs;
+    const record = new ByteWriter().u48(writer).varint(logs.length);
+    for (const { origin, lastDot } of logs) record.u48(origin).varint(lastDot);
     this.#store.put(restoredKey, record.finish());
   }
 
-  /** True if the log is one of the backup. */
+  /** True if the log is one of the backup. Both halves of a split go on with the log of the whole. */
   has(origin: ReplicaId): boolean {
-    return this.#lastDots.has(origin);
+    return origin !== 0 && this.#logs.some((log) => log.origin === origin);
   }
 
-  /** So many dots of the log name the same writes in all regions, for sure. */
-  keptDots(origin: ReplicaId): number {
-    return this.#lastDots.get(origin) ?? 0;
+  /** So many dots of the partition's log name the same writes in all regions, for sure. */
+  keptDots(partition: PartitionId, origin: ReplicaId): number {
+    const log = this.#logs[partition];
+    return log?.origin === origin ? log.lastDot : 0;
   }
 }

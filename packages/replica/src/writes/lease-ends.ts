@@ -5,11 +5,10 @@ import type { PartitionCore } from '../group/core.ts';
 import { sessionBirthMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
 import { orderIn } from '../state/lease-order.ts';
+import { noteMark } from '../state/leases.ts';
 
 /** Leases and keys that end in one turn: a few milliseconds of work. */
 const stepMax = 128;
-/** Begins the name of a note; no client may name a lease so. */
-const noteMark = '~';
 /** A note that nobody took away is of no use any more: all have forgotten the client. */
 const noteMs = 48 * 3_600_000;
 

@@ -80,7 +80,11 @@ export const regions: Changes<RegionCommand> = {
   nextLog: {
     code: 49,
     fields: { ended: replica, at: stamp, keptDots: count },
-    apply: ({ regions: all }, log) => all.beginLog(log),
+    apply({ regions: all, leases, header }, log) {
+      // All regions delete what hangs on leases of an ended log: their holders must hear that they are over.
+      if (log.ended === header.origin) leases.endAll(header.clusterMs);
+      all.beginLog(log);
+    },
   },
   reseed: {
     code: 21,

@@ -1,0 +1,70 @@
+import { partitionOf, type Operation } from '@skerry/api';
+import { nodeId } from '@skerry/base';
+import { expect, it } from 'vitest';
+import { addElement, del, elements, evict, hasRecord, healed, only, started } from '../../testing/evictions.ts';
+import { RegionsWorld } from '../../testing/regions-world.ts';
+import { goes, isSplit, manyKeys } from '../../testing/splits.ts';
+import { get, set, swap, valueOf } from '../../testing/world.ts';
+
+// Regions of several nodes or partitions that are started with `--restored`.
+
+/** Takes a backup of r1. The result puts it back, cut off from all others, and starts all its nodes but these. */
+function backUp(world: RegionsWorld): (...missing: string[]) => void {
+  const r1 = world.world('r1');
+  const disks = r1.names.map((node) => [node, r1.backup(node)] as const);
+  return (...missing) => {
+    world.stopRegion('r1');
+    only(world);
+    for (const [at, [node, records]] of disks.entries()) {
+      r1.restore(node, records);
+      if (!missing.includes(node)) r1.start(node, { restoredAs: 70 + at });
+    }
+    world.run(3_000);
+  };
+}
+
+it('I11: each half of a split still knows what it had deleted and forgotten', () => {
+  const world = started(2);
+  world.run(2_000);
+  world.ask('r1', { kind: 'splitPartitions', count: 2 });
+  world.until(() => world.regions.every((region) => isSplit(world.world(region), 2)));
+  for (let i = 0; i < 5; i++) world.ask('r1', set(goes, `x${i}`));
+  world.run(2_000);
+  only(world);
+  evict(world, 'r1', 'r2');
+  world.ask('r1', del(goes));
+  world.until(() => !hasRecord(world, 'r1', goes));
+  world.run(2_000);
+  backUp(world)();
+  healed(world);
+  expect(world.regions.map((region) => valueOf(world.ask(region, get(goes))))).toEqual([null, null]);
+});
+
+it('the holder of a lease of the backup hears that it is over, as its lock is free', () => {
+  const world = started(2);
+  world.ask('r1', { kind: 'leaseGrant', lease: 'l', ttlMs: 600_000, key: 'lock' });
+  world.ask('r1', { ...swap('lock', 'holder', null), lease: 'l' } as Operation);
+  world.run(2_000);
+  backUp(world)();
+  expect(world.ask('r1', swap('lock', 'second', null))).toMatchObject({ outcome: 'applied' });
+  expect(world.ask('r1', { kind: 'renewLeases', leases: ['l'], key: 'lock' })).toMatchObject({ ended: ['l'] });
+});
+
+it('I12: it writes while a node is missing, under new names also where partitions move', () => {
+  const partitionCount = 4;
+  const world = new RegionsWorld({ nodes: [5, 1], partitionCount, replication: 3 });
+  world.awaitLeaders();
+  world.run(15_000);
+  const keys = [0, 1, 2, 3].map((one) => manyKeys.find((key) => partitionOf(key, partitionCount) === one)!);
+  const restore = backUp(world);
+  for (const key of keys) world.ask('r1', addElement(key, 'b'));
+  world.run(2_000);
+  restore('n5');
+  world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')] }, { client: 'operator' });
+  world.run(20_000);
+  for (const key of keys)
+    expect(world.ask('r1', addElement(key, 'c'), { client: key })).toMatchObject({ outcome: 'applied' });
+  world.heal();
+  world.run(15_000);
+  expect(keys.map((key) => elements(world, 'r2', key)?.join())).toEqual(keys.map(() => 'b,c'));
+});
