@@ -134,6 +134,8 @@ function damage(storedKey: Uint8Array, what: string): StorageCorruptError {
 }
 
 export function checkKey(key: string, keyBytes: number): void {
+  // As many bytes as characters: all are ASCII. This runs for each record, and the messages below cost more than the checks.
+  if (keyBytes === key.length && keyBytes <= storageKeyBytesMax) return;
   assert(keyBytes <= storageKeyBytesMax, 'storage key is too long', { keyBytes, storageKeyBytesMax });
   assert(isWellFormed(key), 'storage key has a lone surrogate', { key: JSON.stringify(key) });
 }
