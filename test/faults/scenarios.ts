@@ -1,6 +1,7 @@
 import { backupSize } from './backup-size.ts';
 import { badLines } from './bad-lines.ts';
 import { bank } from './bank.ts';
+import { besideReleased } from './beside-released.ts';
 import { beyondMemory } from './beyond-memory.ts';
 import { brokerFaults } from './broker-faults.ts';
 import { clockFaults } from './clock-faults.ts';
@@ -106,4 +107,5 @@ export const scenarios: readonly Scenario[] = [
   regionCatchUp,
   regionSteady,
   regionModel,
+  besideReleased,
 ];

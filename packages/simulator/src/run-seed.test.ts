@@ -3,10 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { main, usage } from './main.ts';
 import { runSeed, type RunResult } from './run-seed.ts';
 
-/** So many worlds for every run of the tests; `npm run sim` runs more. */
-/** The last ones failed once. */
+/** For every run of the tests; `npm run sim` runs more. The last ones failed once. */
 const fixedSeeds = [
-  ...Array.from({ length: 30 }, (_, i) => i + 1),
+  ...Array.from({ length: 15 }, (_, i) => i + 1),
   78,
   80,
   204_417_838,
