@@ -158,7 +158,13 @@ export class Observer {
     if (touched !== null) for (const partition of touched) this.#compareState(machine, partition);
   }
 
-  crashed(_machine: Machine): void {}
+  /** A crash may have undone an entry that took the place of another one: that is in the log again. */
+  starts(machine: Machine): void {
+    for (const { key, value } of machine.storage.scan({ from: 'l/', to: 'l0' })) {
+      const { index, data } = entryIn(value);
+      this.#entryData.set(`${machine.name}/${partitionOf(key)}/${index}`, data);
+    }
+  }
 
   /** The disk is another one now. */
   wiped(machine: Machine): void {
@@ -229,16 +235,10 @@ export class Observer {
 
   #entry(machine: Machine, key: string, value: Uint8Array | null): void {
     if (value === null) return;
-    // The record begins with a hash chain, which differs where logs start at different places.
-    const body = value.subarray(4);
-    const reader = new ByteReader(body);
-    const index = reader.varint();
-    const term = reader.varint();
+    const { body, index, term, kind, data } = entryIn(value);
     const partition = partitionOf(key);
     const place = `${partition}/${index}`;
     if (!this.#writtenAt.has(place)) this.#writtenAt.set(place, this.#position());
-    const kind = reader.u8();
-    const data = reader.bytes();
     this.#entryData.set(`${machine.name}/${place}`, data);
     this.#noteClamp({ partition, index }, kind, data);
     this.#judge(this.#logs.entry({ partition, index, term, hash: crc32(body), node: machine.label }));
@@ -316,6 +316,19 @@ export class Observer {
 
 /** Keys of applied state are `s/PPPP/G/`, then a letter: see replica's `keys.ts`. */
 const letterAt = 9;
+
+/** The record begins with a hash chain, which differs where logs start at different places: `body` is the rest. */
+function entryIn(record: Uint8Array): {
+  body: Uint8Array;
+  index: number;
+  term: number;
+  kind: number;
+  data: Uint8Array;
+} {
+  const body = record.subarray(4);
+  const reader = new ByteReader(body);
+  return { body, index: reader.varint(), term: reader.varint(), kind: reader.u8(), data: reader.bytes() };
+}
 
 function partitionOf(key: string): number {
   return Number.parseInt(key.slice(2, 6), 16);

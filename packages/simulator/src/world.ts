@@ -160,6 +160,7 @@ export class World {
   start(machine: Machine): void {
     this.trace.line(`start ${machine.label}`);
     if (machine.isSoleSurvivor) this.observer.standsAlone();
+    this.observer.starts(machine);
     machine.start();
     this.clientPort?.started(machine);
     this.network.started(machine.name);
@@ -170,7 +171,6 @@ export class World {
   crash(machine: Machine, reset: boolean): void {
     if (!machine.isUp) return;
     this.trace.line(`crash ${machine.label}${reset ? '' : ' (power)'}`);
-    this.observer.crashed(machine);
     machine.crash();
     this.clientPort?.crashed(machine, reset);
     this.network.crashed(machine.name, reset);

@@ -104,6 +104,7 @@ export class Backup {
       if (!this.#isLevel()) return this.#openWhenLevel();
       world.trace.line(`${world.region} takes clients again`);
       world.isClosed = false;
+      world.ownWrites?.doubtDotsGivenTwice();
       counts.open--;
     });
   }

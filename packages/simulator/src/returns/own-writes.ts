@@ -1,5 +1,5 @@
 import { replicaId, type ReplicaId } from '@skerry/base';
-import type { Operation } from '@skerry/crdt';
+import { dotToText, stampToText, type Operation } from '@skerry/crdt';
 import { decodeRegionEntry } from '@skerry/replica';
 import type { Machine } from '../machine.ts';
 
@@ -10,7 +10,7 @@ export interface OwnWrite {
   readonly partition: number;
   readonly origin: ReplicaId;
   readonly number: number;
-  /** False: its region was put back to before it, and no other one was known to have it. */
+  /** False: its region was put back to before it, and no other one was known to have it, or its dot was given twice. */
   isSure: boolean;
 }
 
@@ -34,6 +34,19 @@ export class OwnWrites {
           this.all.push({ key, op, partition: id, origin, number, isSure: true });
       }
     }
+  }
+
+  /**
+   * A region that is not told of its backup writes by itself before it notices, as when a lease ends. Of two writes with one dot either may be
+   * lost (docs/limits.md).
+   */
+  doubtDotsGivenTwice(): void {
+    const stamps = new Map<string, Set<string>>();
+    const nameOf = ({ partition, op }: OwnWrite): string => `${partition}/${dotToText(op.dot)}`;
+    const ofLogs = this.all.filter(({ op, origin }) => op.dot.replica === origin);
+    for (const write of ofLogs)
+      stamps.set(nameOf(write), (stamps.get(nameOf(write)) ?? new Set()).add(stampToText(write.op.stamp)));
+    for (const write of ofLogs) write.isSure &&= stamps.get(nameOf(write))?.size === 1;
   }
 
   /** True if no log is longer than that. */
