@@ -1,5 +1,5 @@
-import { compareText, type RegionId, type ReplicaId } from '@skerry/base';
-import { valueDigest, type Digest } from '@skerry/crdt';
+import { ByteReader, compareText, type RegionId, type ReplicaId } from '@skerry/base';
+import { compareStamps, decodeValue, partOf, valueDigest, type Digest } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { bucketOf } from '../state/digests.ts';
 import { commandBytes } from '../state/command.ts';
@@ -46,6 +46,14 @@ interface Running {
   merged: number;
 }
 
+interface ExchangeParts {
+  readonly send: (to: RegionId, message: LinkMessage) => void;
+  readonly intake: Intake;
+  readonly onAdopted: () => void;
+  /** Only a join will do. False: the partition cannot go by names. */
+  readonly wantNames: () => boolean;
+}
+
 /**
  * State exchange (docs/regions.md): the leader compares digests with another region's, then keys of the buckets that
  * differ, and merges the values of the keys that differ. At the end everything that the other region had applied when it
@@ -59,6 +67,7 @@ export class Exchange {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #onAdopted: () => void;
+  readonly #wantNames: ExchangeParts['wantNames'];
   readonly #intake: Intake;
   #running: Running | null = null;
   #count = 0;
@@ -66,18 +75,12 @@ export class Exchange {
   #done = 0;
   #merged = 0;
 
-  constructor(
-    partition: PartitionCore,
-    {
-      send,
-      intake,
-      onAdopted,
-    }: { send: (to: RegionId, message: LinkMessage) => void; intake: Intake; onAdopted: () => void },
-  ) {
+  constructor(partition: PartitionCore, { send, intake, onAdopted, wantNames }: ExchangeParts) {
     this.#intake = intake;
     this.#partition = partition;
     this.#send = send;
     this.#onAdopted = onAdopted;
+    this.#wantNames = wantNames;
   }
 
   get isRunning(): boolean {
@@ -228,6 +231,8 @@ export class Exchange {
     if (values.length === 0 || values.some(({ key }, index) => key !== running.wanted[index])) return;
     // Read before what that region has reported since: what was deleted may be forgotten here on its word. It is asked again.
     if (!running.isJoin && !this.#partition.state.regions.isCovered(running.with, takenPositions(positions))) return;
+    if (!running.isJoin && values.some((one) => isForgotten(this.#partition, one)) && this.#wantNames())
+      return this.clear();
     running.wanted = running.wanted.slice(values.length);
     running.merged += values.filter(({ value }) => value !== null).length;
     // Not those of the digests: a tombstone among the values may be of an entry that comes after them.
@@ -307,6 +312,18 @@ export class Exchange {
     const { high, low } = valueDigest(key, own.value);
     return high !== digest.high || low !== digest.low;
   }
+}
+
+/**
+ * r1 set x, deleted it, and forgot that. r3 is added later, and reads the set in what a broker has kept, and not yet the delete. Merged by its
+ * stamp, x would be back in r1.
+ */
+function isForgotten({ state }: PartitionCore, { key, value }: Given[number]): boolean {
+  const { collected, context } = state.header;
+  if (value === null || collected.wallMs === 0 || state.values.records.storedBytes(key) > 0) return false;
+  const register = partOf(decodeValue(new ByteReader(value)), 'register');
+  if (register === null || register.value === null) return false;
+  return context.has(register.dot) && compareStamps(register.stamp, collected) <= 0;
 }
 
 function commandOf({ with: region, isJoin, digests }: Running, values: Given, positions: Positions): Uint8Array {

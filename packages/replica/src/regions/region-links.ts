@@ -62,7 +62,12 @@ export class RegionLinks {
     this.#partition = partition;
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
     this.intake = new Intake(partition, this.heard, send);
-    this.exchange = new Exchange(partition, { send, intake: this.intake, onAdopted: () => this.#differing.clear() });
+    this.exchange = new Exchange(partition, {
+      send,
+      intake: this.intake,
+      onAdopted: () => this.#differing.clear(),
+      wantNames: () => this.#returns.wantNames(),
+    });
     this.#answers = new ExchangeAnswers(partition, send);
     this.#outlets = new Outlets(partition, send);
     this.agreements = new Agreements(partition, send);

@@ -31,8 +31,8 @@ export class Returns {
   readonly #fallen: Map<RegionId, number> = new Map();
   /** No other region can have more of the own log; null: this leader has not applied all that those before it wrote. */
   #shown: number | null = null;
-  /** A log was replaced or put back, here or elsewhere. */
-  #isLogReplaced = false;
+  /** A log was replaced or put back, here or elsewhere; or another region has what is deleted and forgotten here. */
+  #needsNames = false;
   /** This leader has proposed the end of this log. */
   #ending: ReplicaId | null = null;
   #setBacks = 0;
@@ -57,15 +57,21 @@ export class Returns {
     const { header, regions } = state;
     if (goesByNames(header)) return false;
     const isNeeded =
-      this.#isLogReplaced || this.#agreements.goesByNames() || header.reseeding !== null || regions.out().length > 0;
+      this.#needsNames || this.#agreements.goesByNames() || header.reseeding !== null || regions.out().length > 0;
     return isNeeded && turn.regionKnows(namesFeature);
+  }
+
+  /** False: it cannot go by names now. */
+  wantNames(): boolean {
+    this.#needsNames = true;
+    return this.isToGoByNames;
   }
 
   clear(): void {
     this.#back.clear();
     this.#newLogs.clear();
     this.#fallen.clear();
-    this.#isLogReplaced = false;
+    this.#needsNames = false;
     this.#shown = null;
     this.#ending = null;
   }
@@ -99,7 +105,7 @@ export class Returns {
     if (state.regions.isCovered(region, takenPositions(positions))) return void this.#fallen.delete(region);
     const sinceMs = this.#fallen.get(region) ?? turn.now.monoMs;
     this.#fallen.set(region, sinceMs);
-    this.#isLogReplaced ||= turn.now.monoMs - sinceMs >= fallenRetries * turn.options.timing.linkRetryMs;
+    this.#needsNames ||= turn.now.monoMs - sinceMs >= fallenRetries * turn.options.timing.linkRetryMs;
   }
 
   /** Partition 0 of another region says whom it has evicted. */
@@ -137,14 +143,14 @@ export class Returns {
     if (isEnded || report?.origin === origin || (report === null && !isByNames)) {
       this.#newLogs.delete(region);
       if (isEnded && this.#agreements.goesByNames(region)) this.#send(region, { kind: 'ended', origin });
-      this.#isLogReplaced ||= isEnded;
+      this.#needsNames ||= isEnded;
       return !isEnded;
     }
     const { monoMs } = turn.now;
     const told = this.#newLogs.get(region);
     if (told?.origin !== origin) this.#newLogs.set(region, { origin, sinceMs: monoMs });
     else if (monoMs - told.sinceMs >= turn.options.timing.linkRetryMs) {
-      this.#isLogReplaced = true;
+      this.#needsNames = true;
       return isByNames;
     }
     return false;
@@ -165,7 +171,7 @@ export class Returns {
   ended(origin: ReplicaId): void {
     const { state, proposals, turn } = this.#partition;
     if (origin !== state.header.origin || origin === this.#ending) return;
-    this.#isLogReplaced = true;
+    this.#needsNames = true;
     // An operator who says that the folders are backups starts all nodes with a build that understands this: none is waited for.
     const mayBegin = proposals.isLogOver ? !goesByNames(state.header) : this.isToGoByNames;
     const commands = mayBegin ? [{ kind: 'goByNames' } as const] : [];
