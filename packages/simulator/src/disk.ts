@@ -52,6 +52,11 @@ export class Disk {
     this.#options = options;
   }
 
+  /** All that it was given is durable. */
+  get isIdle(): boolean {
+    return this.#queued.length === 0;
+  }
+
   submit(id: number, writes: Writes): void {
     this.#options.machine.storage.enqueue(writes);
     this.#queued.push({ id, writes });

@@ -46,6 +46,8 @@ export class MemberFaults {
   loseOthers(survivor: Machine): void {
     const { members, machines, sometimes } = this.#world;
     if (this.#underWay || members.size < 2 || !members.has(survivor.name) || !this.#isWhole()) return;
+    // A follower applies what the others have committed, also before its own disk has it.
+    if (!survivor.disk.isIdle) return;
     this.#underWay = true;
     const others = [...members].flatMap((name) => (name === survivor.name ? [] : (machines.get(name) ?? [])));
     for (const machine of [survivor, ...others]) this.#world.crash(machine, randomChance(this.#random, 0.5));
