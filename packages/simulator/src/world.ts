@@ -171,6 +171,8 @@ export class World {
   crash(machine: Machine, reset: boolean): void {
     if (!machine.isUp) return;
     this.trace.line(`crash ${machine.label}${reset ? '' : ' (power)'}`);
+    // What it has applied it may have sent, also if no batch has it yet.
+    this.ownWrites?.collect(machine);
     machine.crash();
     this.clientPort?.crashed(machine, reset);
     this.network.crashed(machine.name, reset);
@@ -193,7 +195,6 @@ export class World {
   /** All processes end, and their disks are those of a backup. What clients have open here comes to no end. */
   putBack(disks: ReadonlyMap<Machine, readonly StorageRecord[]>, life: Omit<FirstLife, 'committedCount'>): void {
     for (const [machine, records] of disks) {
-      this.ownWrites?.collect(machine);
       this.crash(machine, true);
       machine.putBack(records);
     }
