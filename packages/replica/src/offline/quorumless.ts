@@ -145,8 +145,8 @@ export class Quorumless {
   }
 
   /**
-   * A node that is put back to a backup, and not told so, has given more dots than its disk says. Its region hears of them from other regions: a write under
-   * one of them would be taken for promoted.
+   * A node that is put back to a backup, and not told so, has given more dots than its disk says. Its region hears of them from
+   * other regions: a write under one of them would be taken for promoted.
    */
   #nextDot({ id, state: { header } }: Holder): Dot {
     const { slices, restored } = this.#turn;

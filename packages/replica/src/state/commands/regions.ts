@@ -72,6 +72,7 @@ export const regions: Changes<RegionCommand> = {
       outcome.regionsChanged = true;
     },
   },
+  // No leader of this build asks for it; stored logs may have it.
   newLog: {
     code: 48,
     fields: { ended: replica, at: stamp },
