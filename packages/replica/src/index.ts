@@ -1,5 +1,5 @@
 export { MemoryStorage } from './store/memory-storage.ts';
-export { OrderedMap } from './store/ordered-map.ts';
+export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
 export { features } from './state/features.ts';
 export { decodeChanges, resolveChange } from './state/feed.ts';

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import * as zlib from 'node:zlib';
-import { assert, crc32 as crc32InScript, isWellFormed } from '@skerry/base';
+import { assert, crc32 as crc32InScript, isWellFormed, utf8Length } from '@skerry/base';
 import { StorageCorruptError, storageKeyBytesMax, type StorageWrite } from '@skerry/replica';
 import { compress, inflate } from './compression.ts';
 
@@ -35,11 +35,9 @@ export interface EncodedBatch {
 
 /** The stored form of a key; bounds of ranges are encoded the same way. */
 export function encodeKey(key: string): Buffer {
-  const keyBytes = Buffer.byteLength(key);
-  checkKey(key, keyBytes);
-  const stored = Buffer.allocUnsafe(1 + keyBytes);
+  const stored = Buffer.allocUnsafe(1 + keyLength(key));
   stored[0] = spaceRecords;
-  stored.write(key, 1);
+  writeKey(stored, key, 1);
   return stored;
 }
 
@@ -67,8 +65,7 @@ export function encodeCompressing(batch: readonly StorageWrite[]): EncodedBatch 
 /** One allocation for the whole batch: LMDB copies the bytes when its thread gets to them, and keeps them alive till then. */
 export function encodeBatch(batch: readonly RecordWrite[]): EncodedBatch {
   let bytes = 0;
-  for (const { key, value } of batch)
-    bytes += 1 + Buffer.byteLength(key) + (value === null ? 0 : value.length + crcBytes);
+  for (const { key, value } of batch) bytes += 1 + keyLength(key) + (value === null ? 0 : value.length + crcBytes);
   const slab = Buffer.allocUnsafeSlow(bytes);
   const keys: Buffer[] = [];
   const values: (Buffer | null)[] = [];
@@ -76,8 +73,7 @@ export function encodeBatch(batch: readonly RecordWrite[]): EncodedBatch {
   for (const { key, value, isCompressed } of batch) {
     const keyStart = at;
     slab[at++] = spaceRecords;
-    at += slab.write(key, at);
-    checkKey(key, at - keyStart - 1);
+    at += writeKey(slab, key, at);
     keys.push(slab.subarray(keyStart, at));
     if (value === null) {
       values.push(null);
@@ -133,7 +129,25 @@ function damage(storedKey: Uint8Array, what: string): StorageCorruptError {
   return new StorageCorruptError(`record ${key} ${what}`, `data.mdb, key ${key}`);
 }
 
-export function checkKey(key: string, keyBytes: number): void {
+/** Up to here a loop over an ASCII key takes less time than a call of Node. */
+const shortKeyLength = 64;
+
+/** In bytes of UTF-8. */
+export function keyLength(key: string): number {
+  return key.length <= shortKeyLength ? utf8Length(key) : Buffer.byteLength(key);
+}
+
+/** Writes the UTF-8 of a key that may be stored, and gives its length. */
+export function writeKey(target: Buffer, key: string, at: number): number {
+  let i = 0;
+  if (key.length <= shortKeyLength)
+    for (let unit = 0; i < key.length && (unit = key.charCodeAt(i)) < 0x80; i++) target[at + i] = unit;
+  const keyBytes = i === key.length ? i : target.write(key, at);
+  checkKey(key, keyBytes);
+  return keyBytes;
+}
+
+function checkKey(key: string, keyBytes: number): void {
   // As many bytes as characters: all are ASCII. This runs for each record, and the messages below cost more than the checks.
   if (keyBytes === key.length && keyBytes <= storageKeyBytesMax) return;
   assert(keyBytes <= storageKeyBytesMax, 'storage key is too long', { keyBytes, storageKeyBytesMax });

@@ -1,5 +1,16 @@
 import { compareText } from '@skerry/base';
 
+/** Holds the values of an {@link OrderedMap}. A `Map` is one. */
+export interface KeyTable<V> {
+  readonly size: number;
+  has(key: string): boolean;
+  get(key: string): V | undefined;
+  set(key: string, value: V): void;
+  delete(key: string): void;
+  /** It may leave out those that do not begin with `prefix`. */
+  keys(prefix?: string): Iterable<string>;
+}
+
 /** Keys of one kind in order. */
 interface Index {
   /** As of the last range; those that were deleted since are still in it. */
@@ -22,13 +33,21 @@ const insertRatio = 64;
  * for; that of many keys (values, say) hardly ever is.
  */
 export class OrderedMap<V> {
-  readonly #values: Map<string, V> = new Map();
+  readonly #values: KeyTable<V>;
   readonly #indices: Map<string, Index> = new Map();
   /** Of all keys that were set; null: no range has gone over several. */
   #kinds: Set<string> | null = null;
 
+  constructor(values: KeyTable<V> = new Map()) {
+    this.#values = values;
+  }
+
   get size(): number {
     return this.#values.size;
+  }
+
+  has(key: string): boolean {
+    return this.#values.has(key);
   }
 
   get(key: string): V | undefined {
@@ -90,7 +109,7 @@ export class OrderedMap<V> {
     const index = this.#indices.get(kind);
     if (index === undefined) {
       const ordered: string[] = [];
-      for (const key of this.#values.keys()) if (key.startsWith(kind) && kindOf(key) === kind) ordered.push(key);
+      for (const key of this.#values.keys(kind)) if (key.startsWith(kind) && kindOf(key) === kind) ordered.push(key);
       sort(ordered);
       this.#indices.set(kind, { ordered, added: [], inserted: 0 });
       return ordered;
@@ -125,7 +144,7 @@ function insert(ordered: string[], key: string): void {
 }
 
 /** Of both lists in order, what is still there, each key once. */
-function joined(ordered: readonly string[], added: readonly string[], values: ReadonlyMap<string, unknown>): string[] {
+function joined(ordered: readonly string[], added: readonly string[], values: KeyTable<unknown>): string[] {
   const all: string[] = [];
   let [i, j] = [0, 0];
   while (i < ordered.length || j < added.length) {

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import type { StorageWrite } from '@skerry/replica';
-import { checkKey } from '../record.ts';
+import { keyLength, writeKey } from '../record.ts';
 
 /**
  * What one submit becomes: its writes side by side, each as the length of the key (2 bytes), that of the value (4; all ones:
@@ -11,7 +11,7 @@ export interface JournalBatch {
   readonly content: Uint8Array;
   readonly bytes: number;
   readonly keys: readonly string[];
-  /** For each key where its value begins, and its length; -1: deleted. */
+  /** For each key its length in bytes, where its value begins, and the length of that; -1: deleted. */
   readonly places: readonly number[];
 }
 
@@ -20,19 +20,19 @@ const deleted = 0xffff_ffff;
 
 export function encodeJournalBatch(writes: readonly StorageWrite[]): JournalBatch {
   let bytes = 0;
-  for (const { key, value } of writes) bytes += headBytes + Buffer.byteLength(key) + (value?.length ?? 0);
+  for (const { key, value } of writes) bytes += headBytes + keyLength(key) + (value?.length ?? 0);
   const content = Buffer.allocUnsafeSlow(bytes);
+  const view = new DataView(content.buffer, content.byteOffset, bytes);
   const keys: string[] = [];
   const places: number[] = [];
   let at = 0;
   for (const { key, value } of writes) {
-    const keyBytes = content.write(key, at + headBytes);
-    checkKey(key, keyBytes);
-    content.writeUInt16LE(keyBytes, at);
-    content.writeUInt32LE(value?.length ?? deleted, at + 2);
+    const keyBytes = writeKey(content, key, at + headBytes);
+    view.setUint16(at, keyBytes, true);
+    view.setUint32(at + 2, value?.length ?? deleted, true);
     at += headBytes + keyBytes;
     keys.push(key);
-    places.push(at, value?.length ?? -1);
+    places.push(keyBytes, at, value?.length ?? -1);
     if (value === null) continue;
     content.set(value, at);
     at += value.length;
@@ -50,7 +50,7 @@ export function decodeJournalBatch(content: Buffer): JournalBatch {
     at += headBytes;
     keys.push(content.toString('utf8', at, at + keyBytes));
     at += keyBytes;
-    places.push(at, valueBytes === deleted ? -1 : valueBytes);
+    places.push(keyBytes, at, valueBytes === deleted ? -1 : valueBytes);
     if (valueBytes !== deleted) at += valueBytes;
   }
   return { content, bytes: content.length, keys, places };
@@ -58,7 +58,7 @@ export function decodeJournalBatch(content: Buffer): JournalBatch {
 
 export function* writesOf({ content, keys, places }: JournalBatch): Iterable<StorageWrite> {
   for (let i = 0; i < keys.length; i++) {
-    const [at, length] = [places[2 * i] as number, places[2 * i + 1] as number];
+    const [at, length] = [places[3 * i + 1] as number, places[3 * i + 2] as number];
     const value = length < 0 ? null : new Uint8Array(content.buffer, content.byteOffset + at, length);
     yield { key: keys[i] as string, value };
   }

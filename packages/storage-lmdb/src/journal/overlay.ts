@@ -1,16 +1,9 @@
 import { compareText } from '@skerry/base';
 import { OrderedMap, scanOver, type StorageRange, type StorageReader, type StorageWrite } from '@skerry/replica';
 import type { JournalBatch } from './batch.ts';
+import { PlaceTable, type Place } from './place-table.ts';
 
-/** Where a value lies, rather than a view of it: tens of thousands of these live for seconds, and a view is a heavy object. */
-interface Held {
-  readonly content: Uint8Array;
-  readonly at: number;
-  /** Negative: the key is deleted. */
-  readonly length: number;
-}
-
-type Layer = OrderedMap<Held>;
+type Layer = OrderedMap<Place>;
 
 /** The newest value of each key that a file of the journal has. */
 interface File {
@@ -54,11 +47,15 @@ export class Overlay {
 
   /** The batch is durable, in that file. */
   add({ content, keys, places }: JournalBatch, file: number): void {
-    if (this.#files[0]?.file !== file) this.#setFiles([{ file, layers: [new OrderedMap()], bytes: 0 }, ...this.#files]);
+    if (this.#files[0]?.file !== file) this.#setFiles([{ file, layers: [newLayer()], bytes: 0 }, ...this.#files]);
     (this.#files[0] as File).bytes += content.length;
     const top = this.#layers[0] as Layer;
-    for (let i = 0; i < keys.length; i++)
-      top.set(keys[i] as string, { content, at: places[2 * i] as number, length: places[2 * i + 1] as number });
+    const memory = { bytes: content, buffer: content.buffer, byteOffset: content.byteOffset };
+    for (let i = 0; i < keys.length; i++) {
+      const keyBytes = places[3 * i] as number;
+      const at = places[3 * i + 1] as number;
+      top.set(keys[i] as string, { memory, keyBytes, at, length: places[3 * i + 2] as number });
+    }
   }
 
   /** The oldest full file, for the tree; null: there is none. */
@@ -71,7 +68,7 @@ export class Overlay {
       *keys() {
         for (const layer of oldest.layers) {
           const newer = full.slice(0, full.indexOf(layer));
-          for (const key of layer.keys()) if (!newer.some((one) => one.get(key) !== undefined)) yield key;
+          for (const key of layer.keys()) if (!newer.some((one) => one.has(key))) yield key;
         }
       },
       write: (key) => ({ key, value: find(oldest.layers, key) ?? null }),
@@ -93,12 +90,12 @@ export class Overlay {
     const [newest] = this.#files;
     if (newest === undefined) return tree;
     if ((this.#layers[0] as Layer).size > copiedMax) {
-      newest.layers = [new OrderedMap(), ...newest.layers];
+      newest.layers = [newLayer(), ...newest.layers];
       this.#setFiles(this.#files);
     }
     const [top, ...closed] = this.#layers as [Layer, ...Layer[]];
-    const copy: Layer = new OrderedMap();
-    for (const key of top.keys()) copy.set(key, top.get(key) as Held);
+    const copy = newLayer();
+    for (const key of top.keys()) copy.set(key, top.get(key) as Place);
     const layers = [copy, ...closed];
     return readerOver(() => layers, tree);
   }
@@ -107,6 +104,10 @@ export class Overlay {
     this.#files = files;
     this.#layers = files.flatMap(({ layers }) => layers);
   }
+}
+
+function newLayer(): Layer {
+  return new OrderedMap(new PlaceTable());
 }
 
 function readerOver(layersNow: () => readonly Layer[], tree: StorageReader): StorageReader {
@@ -126,10 +127,10 @@ function readerOver(layersNow: () => readonly Layer[], tree: StorageReader): Sto
 /** Null: the key is deleted; undefined: only the tree knows. */
 function find(layers: readonly Layer[], key: string): Uint8Array | null | undefined {
   for (const layer of layers) {
-    const held = layer.get(key);
-    if (held === undefined) continue;
-    const { content, at, length } = held;
-    return length < 0 ? null : new Uint8Array(content.buffer, content.byteOffset + at, length);
+    const place = layer.get(key);
+    if (place === undefined) continue;
+    const { memory, at, length } = place;
+    return length < 0 ? null : new Uint8Array(memory.buffer, memory.byteOffset + at, length);
   }
   return undefined;
 }
