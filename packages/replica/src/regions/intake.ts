@@ -1,4 +1,4 @@
-import { DecodeError, type RegionId, type ReplicaId } from '@skerry/base';
+import { DecodeError, Slab, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes } from '../state/command.ts';
 import { Decoding, keysToDecodeOf } from '../state/decoding.ts';
@@ -21,6 +21,8 @@ const waitingBytesMax = 16 * 1_024 * 1_024;
 /** Entries and bytes in one command: some are written and applied while others are on their way. */
 const commandCountMax = 256;
 const commandBytesMax = 256 * 1_024;
+/** Fewer entries are not worth a command that cuts them off. */
+const cutCountMin = 64;
 const keepAliveMs = 1_000;
 /** So many times `linkRetryMs` a region that is heard of may take to send what was pulled: its line may be slow, and full. */
 const slowPatience = 4;
@@ -70,6 +72,7 @@ export class Intake {
   readonly #sources: Map<ReplicaId, Source> = new Map();
   /** Entries up to these come with the state of another region. */
   #heldBack: Positions | null = null;
+  readonly #slab: Slab = new Slab();
   #gaps = 0;
   #malformed = 0;
   readonly #batcher: Batcher = new Batcher(batchings.fromRegion);
@@ -153,7 +156,7 @@ export class Intake {
     try {
       for (const entry of entries) {
         // A view of a frame that others share.
-        const own = entry.slice();
+        const own = this.#slab.copy(entry);
         readable.push({ entry: own, keys: keysToDecodeOf(own) });
       }
     } catch (error) {
@@ -375,6 +378,18 @@ export class Intake {
       source.inFlightBytes += bytes;
     }
     if (at > 0) source.waiting.splice(0, at);
+    if (at >= cutCountMin) this.#cutIfAllHave(source);
+  }
+
+  /**
+   * r2 catches up with r1, and r3 has it all: nobody will pull it from r2. Cut off right behind the entries, the copy that r2 would
+   * keep for others is gone before the state is saved, and a third less goes to its disks.
+   */
+  #cutIfAllHave({ origin, proposed }: Source): void {
+    const { state, proposals } = this.#partition;
+    const having = this.#heard.regionsWith(origin, proposed);
+    if ([...state.header.regions.keys()].every((region) => having.includes(region)))
+      proposals.proposeOwn({ kind: 'retain', reports: [], cuts: [{ origin, until: proposed + 1 }] });
   }
 }
 
