@@ -48,6 +48,8 @@ const slabRecordBytesMax = 2 * 1_024;
  */
 export class Slab {
   #bytes: Uint8Array<ArrayBuffer> = emptyBytes;
+  /** That of the bytes: to ask them for it costs as much as a view. */
+  #buffer: ArrayBuffer = emptyBytes.buffer;
   #at = 0;
 
   /** A copy of `bytes`. Nobody writes over it. */
@@ -56,12 +58,13 @@ export class Slab {
     if (length > slabRecordBytesMax) return new Uint8Array(bytes);
     if (this.#at + length > this.#bytes.length) {
       this.#bytes = new Uint8Array(slabBytes);
+      this.#buffer = this.#bytes.buffer;
       this.#at = 0;
     }
     const start = this.#at;
     this.#at += length;
     this.#bytes.set(bytes, start);
-    return new Uint8Array(this.#bytes.buffer, start, length);
+    return new Uint8Array(this.#buffer, start, length);
   }
 }
 
@@ -113,7 +116,7 @@ export class ByteWriter {
 
   /** LEB128 of a safe non-negative integer: 1 to 8 bytes. */
   varint(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, 'varint takes a safe non-negative integer', { value });
+    if (!Number.isSafeInteger(value) || value < 0) assert(false, 'varint takes a safe non-negative integer', { value });
     this.#reserve(8);
     let rest = value;
     while (rest >= 0x80) {
@@ -314,6 +317,13 @@ export class ByteReader {
     this.#at = at + count;
     return at;
   }
+}
+
+/**
+ * The same memory, as no subclass. Sockets give Node's Buffers: a view of one costs twice as much, and its `slice` makes no copy.
+ */
+export function plainBytes(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** Lexicographic order of bytes: negative, zero or positive. */

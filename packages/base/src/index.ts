@@ -18,6 +18,7 @@ export {
 export {
   ByteReader,
   ByteWriter,
+  plainBytes,
   Slab,
   compareBytes,
   DecodeError,

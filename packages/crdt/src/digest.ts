@@ -1,4 +1,4 @@
-import { add, begin, finish, type Digest } from './mixing.ts';
+import { add, addText, begin, finish, type Digest } from './mixing.ts';
 import { describe, valueTypes } from './types/registry.ts';
 import { isTombstone, type Value } from './value.ts';
 
@@ -12,7 +12,7 @@ const nothing: Digest = { high: 0, low: 0 };
 export function valueDigest(key: string, value: Value): Digest {
   if (isTombstone(value)) return nothing;
   begin();
-  for (let i = 0; i < key.length; i++) add(key.charCodeAt(i));
+  addText(key);
   for (const part of value.parts) {
     add(0x100 + valueTypes.indexOf(part.type));
     describe(part).digest(part);

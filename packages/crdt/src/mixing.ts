@@ -28,6 +28,20 @@ export function add(word: number): void {
   low = stepLow(low, word);
 }
 
+/** A word for each of its UTF-16 units. */
+export function addText(text: string): void {
+  let ownHigh = high;
+  let ownLow = low;
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    ownHigh = stepHigh(ownHigh, unit);
+    ownLow = stepLow(ownLow, unit);
+  }
+  count += text.length;
+  high = ownHigh;
+  low = ownLow;
+}
+
 /** Two words. */
 export function addNumber(value: number): void {
   add(value | 0);

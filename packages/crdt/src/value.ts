@@ -2,7 +2,7 @@ import { DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 import type { CausalContext } from './context.ts';
 import type { Dot } from './dot.ts';
 import { latestStamp } from './lifetime.ts';
-import { compareStamps, stampZero, type Stamp } from './stamp.ts';
+import { compareStamps, stampMax, stampZero, type Stamp } from './stamp.ts';
 import type { Loss } from './type.ts';
 import { describe, describedAt, valueTypes, type Part, type ValueType } from './types/registry.ts';
 
@@ -30,7 +30,8 @@ export interface MergeResult {
 /** Associative, commutative and idempotent in `state`. Both arguments stay as they are. */
 export function mergeValues(a: Value, b: Value): MergeResult {
   const discarded: Discarded[] = [];
-  const [first, second] = [a.parts[0], b.parts[0]];
+  const first = a.parts[0];
+  const second = b.parts[0];
   if (a.parts.length === 1 && b.parts.length === 1 && first !== undefined && first.type === second?.type) {
     // Nearly always; one type hides no other.
     return { state: { parts: [describe(first).merge(first, second, discarded)] }, discarded };
@@ -87,7 +88,9 @@ export function valueType(value: Value | null): ValueType | null {
 
 /** The highest stamp in a value, deletes included: the key's version. It never falls. */
 export function valueStamp(value: Value): Stamp {
-  return value.parts.map(partStamp).reduce((a, b) => (compareStamps(a, b) >= 0 ? a : b));
+  let highest = stampZero;
+  for (const part of value.parts) highest = stampMax(partStamp(part), highest);
+  return highest;
 }
 
 /** True if nothing is left but what deletes leave. Its owner may drop it once every region has applied the delete. */
@@ -136,6 +139,7 @@ export function decodeValue(r: ByteReader): Value {
 export function decodeParts<T>(r: ByteReader, what: string, next: (place: number) => T): readonly T[] {
   const count = r.u8();
   if (count === 0 || count > valueTypes.length) throw new DecodeError(`${what} of ${count} parts`);
+  if (count === 1) return [next(r.u8())];
   const parts: T[] = [];
   let previous = -1;
   for (let i = 0; i < count; i++) {

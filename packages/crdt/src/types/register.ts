@@ -125,7 +125,8 @@ function renamed<T extends DeletedRegister>(write: T, names: Renaming): T {
 function mergeRegisters(a: RegisterState, b: RegisterState): { state: RegisterState; loser: RegisterState | null } {
   const order = compareRegisters(a, b);
   if (order === 0) return { state: a, loser: null };
-  const [state, loser] = order > 0 ? [a, b] : [b, a];
+  const state = order > 0 ? a : b;
+  const loser = order > 0 ? b : a;
   const knewLoser =
     equalDots(state.dot, loser.dot) || (state.replaces !== null && equalDots(state.replaces, loser.dot));
   return { state, loser: knewLoser ? null : loser };

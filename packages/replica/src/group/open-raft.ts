@@ -30,7 +30,8 @@ export function openRaft(
       inflightAppendsMax: 256,
       inflightBytesMax: 16 * options.limits.batchBytesMax,
       uncommittedBytesMax: options.limits.uncommittedBytesMax,
-      entriesCachedBytesMax: 4 * options.limits.batchBytesMax,
+      // What stays longer outlives two young collections, and waits for a full one with the frame that it came in.
+      entriesCachedBytesMax: options.limits.batchBytesMax,
       applyBytesMax,
     },
     log,

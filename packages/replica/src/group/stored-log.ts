@@ -17,6 +17,9 @@ import { raftKeys, type RaftKeys } from '../store/keys.ts';
 import { StorageCorruptError } from '../ports/storage.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
+/** A record begins with its link of the hash chain, big-endian. */
+const chainBytes = 4;
+
 /** Where the log starts: the last entry that is not in it any more. */
 interface Base {
   readonly index: number;
@@ -34,6 +37,7 @@ export class StoredLog implements LogReader {
   readonly #store: StagedStore;
   readonly #keys: RaftKeys;
   readonly #newestSnapshot: () => SnapshotMeta | null;
+  readonly #crc32: typeof crc32;
   #base: Base;
   /** Chain and length in bytes of each entry from `base.index + 1` on. */
   #chains: number[] = [];
@@ -53,6 +57,7 @@ export class StoredLog implements LogReader {
     }: { initial: { index: number; term: number }; newestSnapshot: () => SnapshotMeta | null },
   ) {
     this.#store = store;
+    this.#crc32 = store.durableSource.crc32 ?? crc32;
     this.#keys = raftKeys(partition);
     this.#newestSnapshot = newestSnapshot;
     const record = store.get(this.#keys.log);
@@ -130,11 +135,13 @@ export class StoredLog implements LogReader {
     this.#terms.length = cut;
     let chain = cut === this.#head ? this.#base.chain : (this.#chains[cut - 1] as number);
     for (const entry of entries) {
-      const writer = new ByteWriter(entry.data.length + 32);
+      const writer = new ByteWriter(entry.data.length + 32).u32(0);
       encodeEntry(writer, entry);
-      const body = writer.finish();
-      chain = crc32(body, chain);
-      this.#store.put(this.#keys.entry(entry.index), new ByteWriter(body.length + 4).u32(chain).raw(body).finish());
+      const record = writer.finish();
+      const body = record.subarray(chainBytes);
+      chain = this.#crc32(body, chain);
+      for (let i = 0; i < chainBytes; i++) record[i] = chain >>> (8 * (chainBytes - 1 - i));
+      this.#store.put(this.#keys.entry(entry.index), record);
       this.#push(entry.term, chain, body.length);
     }
     for (let index = this.lastIndex() + 1; index <= last; index++) this.#store.delete(this.#keys.entry(index));
@@ -209,7 +216,7 @@ export class StoredLog implements LogReader {
   #read(index: number): Entry {
     const record = this.#store.get(this.#keys.entry(index));
     if (record === undefined) throw this.#corrupt(index, 'is missing');
-    return decodeEntry(new ByteReader(record.slice(4)));
+    return decodeEntry(new ByteReader(record.slice(chainBytes)));
   }
 
   #verify(): void {
@@ -221,7 +228,7 @@ export class StoredLog implements LogReader {
       const reader = new ByteReader(value);
       const stored = reader.u32();
       const body = reader.raw(reader.remaining);
-      chain = crc32(body, chain);
+      chain = this.#crc32(body, chain);
       if (stored !== chain) throw this.#corrupt(index, 'breaks the hash chain');
       this.#push(decodeEntry(new ByteReader(body)).term, chain, body.length);
     }

@@ -45,6 +45,8 @@ export interface StorageSource extends StorageReader {
    * Undefined: {@link get} has to be asked.
    */
   getHeld?(key: string): Uint8Array | null | undefined;
+  /** The same sum as `crc32` of `@skerry/base`, where the platform has it faster. */
+  readonly crc32?: (bytes: Uint8Array, seed?: number) => number;
 }
 
 export interface Storage extends StorageSource {

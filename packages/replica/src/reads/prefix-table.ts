@@ -25,10 +25,12 @@ export class PrefixTable<T> {
   }
 
   /** Of each prefix that `key` begins with, its items: the same set each time. */
-  *of(key: string): Generator<ReadonlySet<T>, void, undefined> {
+  of(key: string): readonly ReadonlySet<T>[] {
+    const found: ReadonlySet<T>[] = [];
     for (const length of this.#lengths.keys()) {
       const items = length <= key.length ? this.#byPrefix.get(key.slice(0, length)) : undefined;
-      if (items !== undefined) yield items;
+      if (items !== undefined) found.push(items);
     }
+    return found;
   }
 }

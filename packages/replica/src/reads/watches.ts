@@ -171,10 +171,10 @@ export class Watches {
       for (const watcher of watchers) this.#offer(watcher, news, { partition: partition.id, index: batch.index });
   }
 
-  *#watching(key: string): Generator<ReadonlySet<Watcher>, void, undefined> {
-    const watchers = this.#byKey.get(key);
-    if (watchers !== undefined) yield watchers;
-    yield* this.#byPrefix.of(key);
+  #watching(key: string): readonly ReadonlySet<Watcher>[] {
+    const ofKey = this.#byKey.size === 0 ? undefined : this.#byKey.get(key);
+    const ofPrefixes = this.#byPrefix.of(key);
+    return ofKey === undefined ? ofPrefixes : [ofKey, ...ofPrefixes];
   }
 
   /** A snapshot replaced the state: changes in between were not seen here. */

@@ -2,6 +2,7 @@ import {
   ByteReader,
   ByteWriter,
   DecodeError,
+  plainBytes,
   partitionId,
   type PartitionId,
   type RegionId,
@@ -241,7 +242,7 @@ export function partitionOfFrame(frame: Uint8Array): PartitionId | null {
 
 /** Throws DecodeError for anything that {@link encodeLinkFrame} does not make. Bytes are views into `frame`. */
 export function decodeLinkFrame(frame: Uint8Array): LinkMessage {
-  const reader = new ByteReader(frame);
+  const reader = new ByteReader(plainBytes(frame));
   const found = reader.u8();
   if (found !== version) throw new DecodeError(`link frame of version ${found}`);
   reader.u16();

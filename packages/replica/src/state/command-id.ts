@@ -1,5 +1,6 @@
 import type { ClientId } from '@skerry/base';
-import { client, count, record, type Field } from './record.ts';
+import { readClient } from './fields.ts';
+import type { Field } from './record.ts';
 
 /** The (client, sequence) of a command and how far its client has been answered. */
 export interface CommandId {
@@ -8,4 +9,8 @@ export interface CommandId {
   readonly answeredBelow: number;
 }
 
-export const commandId: Field<CommandId> = record<CommandId>({ client, sequence: count, answeredBelow: count });
+/** Spelled out: each node reads one for every write, and fields by their names cost several times as much. */
+export const commandId: Field<CommandId> = {
+  write: (w, id) => w.text(id.client).varint(id.sequence).varint(id.answeredBelow),
+  read: (r) => ({ client: readClient(r), sequence: r.varint(), answeredBelow: r.varint() }),
+};

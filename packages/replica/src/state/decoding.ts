@@ -65,6 +65,7 @@ export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefi
 
 /** The same of an entry of another region's log. Throws `DecodeError` if it is none. */
 export function keysToDecodeOf(entry: Uint8Array): readonly string[] {
-  const keys = decodeRegionEntry(entry).effects.flatMap(({ key, op }) => (op.body.type === 'register' ? [] : [key]));
+  const keys: string[] = [];
+  for (const { key, op } of decodeRegionEntry(entry).effects) if (op.body.type !== 'register') keys.push(key);
   return keys.length === 0 ? nothing : keys;
 }

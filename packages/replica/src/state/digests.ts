@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, hashText } from '@skerry/base';
+import { ByteReader, ByteWriter, hashText, Slab } from '@skerry/base';
 import { valueDigest, type Digest, type Value } from '@skerry/crdt';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
@@ -7,6 +7,8 @@ export const bucketCount = 4_096;
 /** Few buckets to a page: where little was written, little is saved. */
 const pageCount = 256;
 const pageBuckets = bucketCount / pageCount;
+/** Of pages on their way to the disk. */
+const slab = new Slab();
 
 /** The bucket of a key. Partitions take the hash modulo their count; these are its high bits. */
 export function bucketOf(key: string): number {
@@ -23,6 +25,8 @@ export class Digests {
   /** High and low halves, bucket by bucket. */
   readonly #sums: Uint32Array = new Uint32Array(bucketCount * 2);
   readonly #dirty: Set<number> = new Set();
+  /** Of the pages in storage: under load most are saved each time. */
+  readonly #names: string[] = [];
   #rootHigh = 0;
   #rootLow = 0;
 
@@ -101,7 +105,7 @@ export class Digests {
         continue;
       const writer = new ByteWriter(pageBuckets * 8);
       for (let i = 0; i < pageBuckets * 2; i++) writer.u32(this.#sums[page * pageBuckets * 2 + i] as number);
-      this.#store.defer(this.#keys.digestPage(page), writer.finish());
+      this.#store.defer((this.#names[page] ??= this.#keys.digestPage(page)), writer.finish(slab));
     }
     this.#dirty.clear();
   }

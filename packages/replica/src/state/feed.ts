@@ -32,7 +32,8 @@ export type StoredChange = Omit<Change, 'value'> & {
  * an entry as long as the feed keeps its changes.
  */
 export function encodeChanges(changes: readonly Change[], entry: Uint8Array | null): Uint8Array {
-  const writer = new ByteWriter(256);
+  const writer = new ByteWriter(48 * changes.length);
+  const buffer = entry?.buffer;
   writer.varint(changes.length);
   for (const { key, stamp, typed, value } of changes) {
     writer.text(key);
@@ -42,7 +43,7 @@ export function encodeChanges(changes: readonly Change[], entry: Uint8Array | nu
       writer.u8(kinds.none);
       continue;
     }
-    const start = entry === null || value.buffer !== entry.buffer ? -1 : value.byteOffset - entry.byteOffset;
+    const start = entry === null || value.buffer !== buffer ? -1 : value.byteOffset - entry.byteOffset;
     if (entry === null || start < 0 || start + value.length > entry.length) writer.u8(kinds.inline).bytes(value);
     else writer.u8(kinds.inEntry).varint(start).varint(value.length);
   }

@@ -34,7 +34,10 @@ export function readRegion(reader: ByteReader): RegionId {
 }
 
 export function readList<T>(reader: ByteReader, read: (reader: ByteReader) => T): T[] {
+  const count = reader.count();
+  // Most are so; the first push would make room for seventeen.
+  if (count === 1) return [read(reader)];
   const list: T[] = [];
-  for (let left = reader.count(); left > 0; left--) list.push(read(reader));
+  for (let left = count; left > 0; left--) list.push(read(reader));
   return list;
 }

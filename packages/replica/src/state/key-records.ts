@@ -88,14 +88,14 @@ export class KeyRecords {
   }
 
   #forget(key: string): void {
-    this.#younger.delete(key);
-    this.#older.delete(key);
+    if (this.#younger.size > 0) this.#younger.delete(key);
+    if (this.#older.size > 0) this.#older.delete(key);
   }
 
   #recall(key: string): Uint8Array | null {
     const older = this.#older.get(key);
     // Storage's own memory does not stay as it is.
-    const record = older ?? this.#store.get(this.#keys.user(key))?.slice();
+    const record = older ?? this.#store.get(this.#nameOf(key))?.slice();
     if (record === undefined) return null;
     this.#remember(key, record);
     return record;

@@ -72,7 +72,7 @@ export function decodeRegionEntry(bytes: Uint8Array): RegionEntry {
 
 /** Entries of a log that follow each other, as links and storage carry them. */
 export function encodeEntryList(entries: readonly Uint8Array[]): Uint8Array {
-  const writer = new ByteWriter(256);
+  const writer = new ByteWriter(entries.reduce((sum, { length }) => sum + length + 4, 8));
   writer.varint(entries.length);
   for (const entry of entries) writer.bytes(entry);
   return writer.finish();

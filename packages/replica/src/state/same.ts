@@ -31,10 +31,9 @@ export function sameParts(a: Value, b: Value): boolean {
 
 /** The register is the same write, so it hangs on the same lease. */
 export function sameRegister(a: Value | null, b: Value): boolean {
-  const [mine, theirs] = [
-    a?.parts.find(({ type }) => type === 'register'),
-    b.parts.find(({ type }) => type === 'register'),
-  ];
+  // Where there is one, it is the first part.
+  const mine = a?.parts[0];
+  const theirs = b.parts[0];
   return (
     mine?.type === 'register' &&
     theirs?.type === 'register' &&

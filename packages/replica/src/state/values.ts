@@ -186,9 +186,9 @@ export class Values {
   /** A promotion: the final stamp, the merge, and what the receipt says of it. Its dot is new. */
   promote(write: Promotion): ReceiptRecord {
     const given = this.#clamp(write.op.stamp);
+    const { key, op } = write;
     // Of a register that is there, stamps decide, and whether the write saw it.
-    const isThere = isRegister(write.op) && this.read(write.key) !== null;
-    const isTaken = !isThere && this.#parts.header.takenAway.has(write.key, write.op);
+    const isTaken = this.#parts.header.takenAway.has(key, op) && !(isRegister(op) && this.read(key) !== null);
     return isTaken ? this.#takeTaken(write, given) : this.#takeLate(write, given, finalStamp);
   }
 

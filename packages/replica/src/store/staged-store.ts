@@ -8,7 +8,7 @@ type Made = () => Uint8Array;
 
 interface Staged {
   readonly key: string;
-  /** null: deleted. Made by the time it enters a batch, and unchanged from then on. */
+  /** null: deleted. Made by the time it enters a batch, and unchanged until that is durable. */
   value: Uint8Array | null | Made;
   /** It is in no batch yet. */
   isDeferred: boolean;
@@ -136,6 +136,7 @@ export class StagedStore implements StorageReader {
     return this.#underWay.length;
   }
 
+  /** The writes are of use until {@link durable} is told of the batch. */
   takeBatch(): { readonly id: number; readonly writes: readonly StorageWrite[] } | null {
     if (!this.hasBatch) return null;
     const id = this.#nextBatch++;
@@ -152,7 +153,12 @@ export class StagedStore implements StorageReader {
       const oldest = this.#underWay[0];
       if (oldest === undefined || oldest.id > id) return;
       this.#underWay.shift();
-      for (const { key, isOvertaken } of oldest.writes) if (!isOvertaken) this.#overlay.delete(key);
+      for (const staged of oldest.writes) {
+        const { key, isOvertaken } = staged;
+        if (!isOvertaken) this.#overlay.delete(key);
+        // Tables that the map has outgrown point here until the next full collection, and would keep the bytes as long.
+        staged.value = null;
+      }
     }
   }
 

@@ -23,7 +23,7 @@ export const batchings: Readonly<
   /** Commands, into one entry of the leader's log. */
   entry: { waitMsMax: 10, countMax: 256, openMin: 16 },
   /** Applied state, into a batch for the disk: a restart replays the log for what is missing. */
-  save: { waitMsMax: 50, bytesMax: 2 * 1_024 * 1_024 },
+  save: { waitMsMax: 200, bytesMax: 1_024 * 1_024 },
   /** Entries of a region log, into one frame. */
   toRegion: { waitMsMax: 5, countMax: 64 },
   /** Entries that other regions sent, into one command. */

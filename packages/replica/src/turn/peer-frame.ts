@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, type ClientId } from '@skerry/base';
+import { ByteReader, ByteWriter, plainBytes, type ClientId } from '@skerry/base';
 import { decodeValue, encodeValue, type Value } from '@skerry/crdt';
 import { decodeMessage, decodeSnapshotMeta, encodeMessage, encodeSnapshotMeta, type Message } from '@skerry/raft';
 import { decodeGossip, encodeGossip } from '../gossip/message.ts';
@@ -86,7 +86,7 @@ export function encodePeerFrame(messages: readonly PeerMessage[]): Uint8Array {
 
 /** Throws DecodeError for anything that {@link encodePeerFrame} does not make. Bytes are views into `frame`. */
 export function decodePeerFrame(frame: Uint8Array): readonly PeerMessage[] {
-  const reader = new ByteReader(frame);
+  const reader = new ByteReader(plainBytes(frame));
   const messages = layout.read(reader);
   reader.end();
   return messages;

@@ -28,6 +28,7 @@ export type NodeAnswer = Exclude<Answer, WatchAnswer> | WatchPage;
  * report each when it is durable, keep the order of messages per peer.
  */
 export interface Effects {
+  /** Its writes must not be read any more once it is reported durable. */
   readonly batch: { readonly id: number; readonly writes: readonly StorageWrite[] } | null;
   readonly messages: ReadonlyMap<NodeId, readonly PeerMessage[]>;
   readonly answers: readonly { readonly handle: RequestHandle; readonly answer: NodeAnswer }[];

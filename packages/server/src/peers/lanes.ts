@@ -40,10 +40,7 @@ export class Lanes {
     if (urgent.length > 0) this.#way.write(encodePeerFrame(urgent));
     const others = urgent.length === 0 ? messages : messages.filter((message) => !isUrgent(message));
     if (others.length === 0) return;
-    const frame = encodePeerFrame(others);
-    const frames =
-      frame.length > frameBytes && others.length > 1 ? others.map((message) => encodePeerFrame([message])) : [frame];
-    for (const each of frames) {
+    for (const each of framesOf(others)) {
       this.#waiting.push(each);
       this.#waitingBytes += each.length;
     }
@@ -71,6 +68,18 @@ export class Lanes {
     }
     if (taken > 0) this.#waiting = this.#waiting.slice(taken);
   }
+}
+
+function framesOf(messages: readonly PeerMessage[]): readonly Uint8Array[] {
+  const frame = messages.length > 1 && messages.some(hasLargeEntry) ? null : encodePeerFrame(messages);
+  if (frame !== null && (messages.length === 1 || frame.length <= frameBytes)) return [frame];
+  return messages.map((message) => encodePeerFrame([message]));
+}
+
+/** Seen without encoding it, which would copy it once more. */
+function hasLargeEntry(message: PeerMessage): boolean {
+  if (message.kind !== 'raft' || message.message.kind !== 'append') return false;
+  return message.message.entries.some(({ data }) => data.length > frameBytes);
 }
 
 /** Small, and right whatever it overtakes. A `commit` is not: it says nothing to who has not got the entry. */

@@ -10,6 +10,7 @@ import {
 import { GroupCommit, type GroupCommitLimits } from '../group-commit.ts';
 import type { StorageIdentity } from '../identity.ts';
 import type { FolderStorage, StorageStats } from '../lmdb-storage.ts';
+import { crc32 } from '../record.ts';
 import type { ScrubProgress } from '../scrub.ts';
 import { decodeJournalBatch, encodeJournalBatch, type JournalBatch } from './batch.ts';
 import { OutOfSpaceError } from './disk.ts';
@@ -61,6 +62,7 @@ const slicesAtOnce = 4;
 export class JournalStorage implements FolderStorage {
   readonly identity: StorageIdentity;
   readonly folder: string;
+  readonly crc32: typeof crc32 = crc32;
   readonly #tree: Tree;
   readonly #journal: Journal;
   readonly #overlay: Overlay = new Overlay();
