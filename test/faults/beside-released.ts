@@ -9,58 +9,69 @@ const keyCount = 10_000;
 const value = 'v'.repeat(256);
 const names = ['consistent sets', 'quorum-less sets, until all are promoted', 'catch-up of a region'];
 
+/** One for each of the names; each gives the milliseconds that it took. */
+type Steps = readonly (() => Promise<number>)[];
+
 export const besideReleased: Scenario = {
   name: 'beside-released',
   summary: 'sets with and without a quorum, and the catch-up of a region, take no longer than with the released build',
-  trials: 3,
+  trials: 9,
   run: async ({ trials, say }) => {
     const skipped = whyNoBuilds();
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    return withBuilds([commits.released], async ([released = '']) => {
-      const ratios: number[][] = [];
-      for (let trial = 0; trial < trials; trial++) {
-        const took = new Map<string, readonly number[]>();
-        for (const bin of trial % 2 === 0 ? [released, skerryBin] : [skerryBin, released]) {
-          const { times } = await withCluster({ sizes: [3, 3], bin }, measure);
-          took.set(bin, times);
-          say(`${bin === released ? 'released' : 'this one'}: ${times.map(Math.round).join(', ')} ms`);
-        }
-        ratios.push(names.map((_, at) => (took.get(skerryBin)?.[at] ?? 0) / (took.get(released)?.[at] ?? 0)));
-      }
-      return report(
-        names.map((name, at) =>
-          medianOf(
-            name,
-            ratios.map((ofTrial) => ofTrial[at] ?? Number.NaN),
-          ),
-        ),
-        [],
-      );
-    });
+    return withBuilds([commits.released], ([bin = '']) =>
+      withCluster({ sizes: [3, 3], bin }, (released) =>
+        withCluster({ sizes: [3, 3], bin: skerryBin }, async (own) => {
+          const builds = { released: await stepsOf(released), own: await stepsOf(own) };
+          const rounds: number[][] = [];
+          for (let round = 0; round <= trials; round++) rounds.push(await inTurns(builds, round % 2 === 0));
+          for (const [round, ratios] of rounds.entries())
+            say(`${round === 0 ? 'just started, not counted' : `round ${round}`}: ${ratios.map(toText).join(', ')}`);
+          return report(
+            names.map((name, at) => medianOf(name, rounds.slice(1), at)),
+            [],
+          );
+        }),
+      ),
+    );
   },
 };
 
-function medianOf(name: string, ratios: readonly number[]): Figure {
-  const value = ratios.toSorted((a, b) => a - b)[ratios.length >> 1] ?? Number.NaN;
-  return { name: `${name}: time against the released build's, median`, value, unit: 'times', max: 1 };
+/** The speed of a shared machine changes within seconds: so each step of one build comes right behind the same of the other. */
+async function inTurns(builds: Record<'released' | 'own', Steps>, isOwnFirst: boolean): Promise<number[]> {
+  const ratios: number[] = [];
+  for (const at of names.keys()) {
+    const tookMs = { released: Number.NaN, own: Number.NaN };
+    for (const build of isOwnFirst ? (['own', 'released'] as const) : (['released', 'own'] as const))
+      tookMs[build] = (await builds[build][at]?.()) ?? Number.NaN;
+    ratios.push(tookMs.own / tookMs.released);
+  }
+  return ratios;
 }
 
 /** The second region is cut off while the first one is measured, and has all of that to catch up with. */
-async function measure(cluster: Cluster): Promise<{ times: number[]; violations: string[] }> {
+async function stepsOf(cluster: Cluster): Promise<Steps> {
   const home = cluster.region(0);
   const db = await home.client(home.nodes, { failover: false });
   const write = async (consistent: boolean): Promise<void> => {
     await inParallel(load, (index) => db.set(`key/${index % keyCount}`, value, { consistent }));
     await home.settled();
   };
-  // Code that has just started is slow in both builds.
-  for (const consistent of [true, false]) await write(consistent);
-  await cluster.level();
-  await cluster.isolate(home);
-  const times = [await timed(() => write(true)), await timed(() => write(false))];
-  await cluster.heal();
-  times.push(await timed(() => cluster.level()));
-  return { times, violations: [] };
+  return [
+    () => cluster.isolate(home).then(() => timed(() => write(true))),
+    () => timed(() => write(false)),
+    () => cluster.heal().then(() => timed(() => cluster.level())),
+  ];
+}
+
+function medianOf(name: string, rounds: readonly (readonly number[])[], at: number): Figure {
+  const sorted = rounds.map((ratios) => ratios[at] ?? Number.NaN).sort((a, b) => a - b);
+  const median = sorted[sorted.length >> 1] ?? Number.NaN;
+  return { name: `${name}: time against the released build's, median`, value: median, unit: 'times', max: 1 };
+}
+
+function toText(ratio: number): string {
+  return ratio.toFixed(2);
 }
 
 async function timed(run: () => Promise<void>): Promise<number> {
