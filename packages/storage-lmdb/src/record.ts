@@ -23,8 +23,12 @@ const crcBytes = 4;
 export const afterRecords: Buffer = Buffer.from([spaceRecords + 1]);
 
 /** Node has it since 20.15 and 22.2, about ten times as fast. */
-export const crc32: (bytes: Uint8Array, seed?: number) => number =
-  typeof zlib.crc32 === 'function' ? zlib.crc32 : crc32InScript;
+const fastestCrc32 = typeof zlib.crc32 === 'function' ? zlib.crc32 : crc32InScript;
+
+export function crc32(bytes: Uint8Array, seed = 0): number {
+  // Of an empty array that has no memory, zlib forgets the seed and gives 0.
+  return bytes.length === 0 ? seed : fastestCrc32(bytes, seed);
+}
 
 /** What one submit becomes: stored keys with stored values (null deletes), in the order given. */
 export interface EncodedBatch {
