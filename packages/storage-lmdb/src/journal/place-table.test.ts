@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { PlaceTable } from './place-table.ts';
 
 /** The key behind some other bytes, in memory that does not begin with its buffer. */
-function placeFor(key, length) {
+function placeFor(key: string, length: number) {
   const bytes = Buffer.from(`...??${key}value`).subarray(3);
   const keyBytes = Buffer.byteLength(key);
   return { memory: { bytes, buffer: bytes.buffer, byteOffset: bytes.byteOffset }, keyBytes, at: 2 + keyBytes, length };
@@ -18,7 +18,7 @@ describe('a table of places', () => {
     ['where all keys have one hash', () => -1, 3],
   ])('holds what a Map holds, %s', (_, hashOf, piecesMax) => {
     const random = new SeededRandom(17);
-    const draw = (most) =>
+    const draw = (most: number) =>
       Array.from({ length: randomInt(random, 0, most) }, () => pieces[randomInt(random, 0, pieces.length - 1)]).join(
         '',
       );
@@ -37,7 +37,7 @@ describe('a table of places', () => {
     expect([...table.keys()]).toEqual([...model.keys()]);
     for (const [key, place] of model) expect(table.get(key)).toEqual(place);
     for (const prefix of pieces) {
-      const startsSo = (key) => key.startsWith(prefix);
+      const startsSo = (key: string) => key.startsWith(prefix);
       expect([...table.keys(prefix)].filter(startsSo)).toEqual([...model.keys()].filter(startsSo));
     }
   });

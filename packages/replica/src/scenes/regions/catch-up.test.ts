@@ -5,7 +5,7 @@ import { get, set, valueOf } from '../../testing/world.ts';
 const count = 600;
 
 /** r1 writes while these regions are cut off from all others. */
-function worldWithout(away) {
+function worldWithout(away: readonly string[]) {
   const world = new RegionsWorld({ nodes: [1, 1, 1] });
   world.awaitLeaders();
   world.until(() => world.isConverged());
@@ -15,8 +15,9 @@ function worldWithout(away) {
   return world;
 }
 
-const metricsOf = (world, region) => world.world(region).replica('n1').metrics();
-const hasAll = (world, region) => valueOf(world.ask(region, get(`k${count - 1}`, false))) !== null;
+const metricsOf = (world: RegionsWorld, region: string) => world.world(region).replica('n1').metrics();
+const hasAll = (world: RegionsWorld, region: string) =>
+  valueOf(world.ask(region, get(`k${count - 1}`, false))) !== null;
 
 describe('a region that catches up', () => {
   it('keeps no copy of entries that all others have', () => {
