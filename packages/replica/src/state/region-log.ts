@@ -111,7 +111,6 @@ export class RegionLog {
   trim(origin: ReplicaId, state: OriginState, until: number, limit: number): void {
     let previous: { key: string; bytes: number } | null = null;
     let left = limit;
-    if (until > state.applied) this.#tails.delete(origin);
     const range = {
       from: this.#keys.regionLog(origin, state.first),
       to: this.#keys.regionLog(origin, until + 1),
