@@ -15,11 +15,16 @@ export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>
   const fallen = new Map<string, string>();
   for (const { observer } of worlds) {
     const highest = new Map<string, string>();
+    // A late delete shows nobody an older version; the write that follows it may.
+    const deletedLate = new Set<string>();
     for (const { key, version, value, home } of observer.committed) {
       const before = highest.get(key) ?? '';
-      if (version > before) highest.set(key, version);
-      else if (version < before && value !== null && late.has(home) && before > (fallen.get(key) ?? ''))
-        fallen.set(key, before);
+      if (version > before) {
+        highest.set(key, version);
+        deletedLate.delete(key);
+      } else if (version === before) continue;
+      else if (value === null && late.has(home) && !deletedLate.has(key)) deletedLate.add(key);
+      else if ((late.has(home) || deletedLate.has(key)) && before > (fallen.get(key) ?? '')) fallen.set(key, before);
     }
   }
   return fallen;

@@ -195,6 +195,9 @@ export class World {
   /** All processes end, and their disks are those of a backup. What clients have open here comes to no end. */
   putBack(disks: ReadonlyMap<Machine, readonly StorageRecord[]>, life: Omit<FirstLife, 'committedCount'>): void {
     for (const [machine, records] of disks) {
+      // Clients may have read what is applied and not saved, and no restart will apply it again.
+      machine.replica?.saveApplied(machine.now);
+      this.observer.written(machine, machine.replica?.partitionsForTests[0]?.turn.store.takeBatch()?.writes ?? []);
       this.crash(machine, true);
       machine.putBack(records);
     }
