@@ -14,17 +14,21 @@ export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>
   const late = new Set(worlds.flatMap(({ region, index }) => (evicted.has(region) ? [index] : [])));
   const fallen = new Map<string, string>();
   for (const { observer } of worlds) {
-    const highest = new Map<string, string>();
-    // A late delete shows nobody an older version; the write that follows it may.
-    const deletedLate = new Set<string>();
-    for (const { key, version, value, home } of observer.committed) {
-      const before = highest.get(key) ?? '';
-      if (version > before) {
-        highest.set(key, version);
-        deletedLate.delete(key);
-      } else if (version === before) continue;
-      else if (value === null && late.has(home) && !deletedLate.has(key)) deletedLate.add(key);
-      else if ((late.has(home) || deletedLate.has(key)) && before > (fallen.get(key) ?? '')) fallen.set(key, before);
+    const highest = new Map<string, Committed>();
+    // An older delete that comes after a forgotten one shows nobody an older version; the write that follows it may.
+    const lateDeletes = new Map<string, string>();
+    for (const change of observer.committed) {
+      const { key, version, value, home } = change;
+      const before = highest.get(key);
+      if (before === undefined || version >= before.version) {
+        highest.set(key, change);
+        lateDeletes.delete(key);
+        continue;
+      }
+      const followsLateDelete = version > (lateDeletes.get(key) ?? version);
+      const falls = (value !== null && late.has(home)) || followsLateDelete;
+      if (value === null && late.has(home) && before.value === null) lateDeletes.set(key, version);
+      else if (falls && before.version > (fallen.get(key) ?? '')) fallen.set(key, before.version);
     }
   }
   return fallen;

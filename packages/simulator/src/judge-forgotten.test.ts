@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { fallenIn } from './judge-forgotten.ts';
+
+/** What r1 committed of one key, as `set@9 by 1`; r2 was evicted. */
+function fallenAfter(history: string): string | undefined {
+  const committed = history.split(', ').map((text) => {
+    const [, kind, version, home] = /^(\w+)@(\d) by (\d)$/.exec(text) ?? [];
+    return { key: 'k', version, value: kind === 'set' ? 'v' : null, home: Number(home) - 1 };
+  });
+  const worlds = [
+    { region: 'r1', index: 0, observer: { committed } },
+    { region: 'r2', index: 1, observer: { committed: [] } },
+  ];
+  return fallenIn({ worlds, evicted: new Set(['r2']) } as unknown as Parameters<typeof fallenIn>[0]).get('k');
+}
+
+it.each([
+  'delete@9 by 1, set@5 by 2',
+  'delete@9 by 1, delete@5 by 2, set@6 by 1',
+  'delete@9 by 1, delete@5 by 2, delete@6 by 1',
+])('an eviction excuses that the version falls in: %s', (history) => {
+  expect(fallenAfter(history)).toBe('9');
+});
+
+it.each([
+  'delete@9 by 1, set@5 by 1',
+  'delete@9 by 1, delete@5 by 2',
+  'delete@9 by 1, delete@5 by 2, delete@6 by 2',
+  'delete@9 by 1, delete@5 by 2, set@2 by 1',
+  'set@9 by 1, delete@5 by 2, delete@6 by 1',
+  'set@9 by 1, delete@5 by 2, set@6 by 1',
+])('an eviction excuses nothing in: %s', (history) => {
+  expect(fallenAfter(history)).toBeUndefined();
+});
