@@ -13,7 +13,7 @@ export type Fallen = ReadonlyMap<string, string>;
 export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>): Fallen {
   const late = new Set(worlds.flatMap(({ region, index }) => (evicted.has(region) ? [index] : [])));
   const fallen = new Map<string, string>();
-  for (const { observer } of worlds) {
+  for (const { observer, index } of worlds) {
     const highest = new Map<string, Committed>();
     // An older delete that comes after a forgotten one shows nobody an older version; the write that follows it may.
     const lateDeletes = new Map<string, string>();
@@ -27,7 +27,8 @@ export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>
       }
       const followsLateDelete = version > (lateDeletes.get(key) ?? version);
       const falls = (value !== null && late.has(home)) || followsLateDelete;
-      if (value === null && late.has(home) && before.value === null) lateDeletes.set(key, version);
+      const isLateDelete = value === null && late.has(home) && home !== index && before.value === null;
+      if (isLateDelete) lateDeletes.set(key, version);
       else if (falls && before.version > (fallen.get(key) ?? '')) fallen.set(key, before.version);
     }
   }
