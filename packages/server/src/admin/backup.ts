@@ -23,6 +23,7 @@ export interface BackupParts {
 const quorumTimeoutMs = 10_000;
 /** What is applied is durable within some tens of milliseconds, or the disk does not work. */
 const durableTimeoutMs = 10_000;
+const ableTimeoutMs = 2_000;
 /** Who takes nothing for so long has gone: an open view keeps the storage from using old space again. */
 const idleMs = 60_000;
 
@@ -42,6 +43,7 @@ export function addBackupRoute(app: FastifyInstance, parts: BackupParts): void {
     } = readParameters(request.url, ['prefix', 'consistent', 'partitions']);
     const count = parts.applied().length;
     const wanted = asked ?? Array.from({ length: count }, (_, partition) => partition);
+    if (!consistent) await saveIfAble(parts);
     const { view, partitions } = await openView(parts, { wanted, count }, consistent ? await untilCaughtUp(parts) : []);
     const origin = { ...parts.origin, prefix, timeMs: Date.now(), ...(asked && { partitions: asked, of: count }) };
     request.raw.socket.setTimeout(idleMs, () => request.raw.socket.destroy());
@@ -58,6 +60,18 @@ async function untilCaughtUp({ requests, save, applied }: BackupParts): Promise<
   const known = applied();
   save();
   return known;
+}
+
+/** A disk that is full or hangs takes nothing: then the backup is of what it has. */
+async function saveIfAble({ save, applied, stored }: BackupParts): Promise<void> {
+  const known = applied();
+  save();
+  for (const untilMs = performance.now() + ableTimeoutMs; performance.now() < untilMs; await pause(10)) {
+    const source = stored();
+    if (source === null) return;
+    const has = storedPartitions(source);
+    if (known.every((index, partition) => (has[partition]?.applied ?? 0) >= (index ?? 0))) return;
+  }
 }
 
 async function openView(
