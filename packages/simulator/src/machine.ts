@@ -270,8 +270,8 @@ export class Machine {
     this.#restTicks = this.replica?.restTicks() ?? 0;
     if (effects === null) return;
     if (effects.batch !== null) {
-      if (this.#crashesHere()) return;
       events.onBatch(this, effects.batch.writes);
+      if (this.#crashesHere()) return;
       this.disk.submit(effects.batch.id, effects.batch.writes);
     }
     for (const [to, messages] of effects.messages) {
@@ -288,6 +288,13 @@ export class Machine {
     if (effects.link === null) return;
     if (this.#crashesHere()) return;
     events.onLink(this, effects.link);
+  }
+
+  /** All that the replica has written and no batch has. It is of no use afterwards. */
+  takeUnsaved(): NonNullable<Effects['batch']>['writes'] {
+    const store = this.replica?.partitionsForTests[0]?.turn.store;
+    store?.promoteDeferred();
+    return store?.takeBatch()?.writes ?? [];
   }
 
   #crashesHere(): boolean {

@@ -173,6 +173,8 @@ export class World {
     this.trace.line(`crash ${machine.label}${reset ? '' : ' (power)'}`);
     // What it has applied it may have sent, also if no batch has it yet.
     this.ownWrites?.collect(machine);
+    // Clients may have read it, too; and if the region is put back first, no restart applies it again.
+    if (this.plan.returns !== undefined) this.observer.written(machine, machine.takeUnsaved());
     machine.crash();
     this.clientPort?.crashed(machine, reset);
     this.network.crashed(machine.name, reset);
@@ -195,9 +197,6 @@ export class World {
   /** All processes end, and their disks are those of a backup. What clients have open here comes to no end. */
   putBack(disks: ReadonlyMap<Machine, readonly StorageRecord[]>, life: Omit<FirstLife, 'committedCount'>): void {
     for (const [machine, records] of disks) {
-      // Clients may have read what is applied and not saved, and no restart will apply it again.
-      machine.replica?.saveApplied(machine.now);
-      this.observer.written(machine, machine.replica?.partitionsForTests[0]?.turn.store.takeBatch()?.writes ?? []);
       this.crash(machine, true);
       machine.putBack(records);
     }
