@@ -20,7 +20,8 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'const fresh = entries.slice(Math.max(0, known));',
       },
     ],
-    bench: simulator,
+    // Few worlds of the simulator lose one command and commit the next: it takes hundreds to meet one.
+    bench: tests('packages/replica/src/state/remote-entries.test.ts'),
   },
   {
     name: 'region-position-advanced-before-apply',
