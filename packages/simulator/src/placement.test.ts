@@ -7,7 +7,7 @@ import { runSeed } from './run-seed.ts';
 import { withSplits } from './splits.ts';
 
 /** All but the first few failed once. */
-const fixedSeeds = [1, 2, 4, 5, 3, 6, 8, 18, 25, 54, 57, 65, 79, 110];
+const fixedSeeds = [1, 2, 4, 5, 3, 6, 8, 18, 25, 34, 54, 57, 65, 79, 110];
 /** New ones each time; the name of a failing test says which. */
 const freshSeeds = Array.from({ length: 3 }, () => randomInt(2 ** 31));
 

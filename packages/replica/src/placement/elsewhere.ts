@@ -14,7 +14,7 @@ import type { NodeAnswer } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { timedOutRead, writeAnswer } from '../writes/answers.ts';
 import type { Places } from './places.ts';
-import type { Shares } from './shares.ts';
+import type { SeenPartition, Shares } from './shares.ts';
 import type { WithoutHolders } from './without-holders.ts';
 
 const tryAgainMs = 25;
@@ -133,7 +133,9 @@ export class Elsewhere {
           if (answers.length === groups.length) asking.answer(joined(operation, answers));
         },
       };
-      this.#askOne({ ...call, to, partitions: part, asking: one, mayBeDone, lookMs: 0 });
+      const isOrdered = operation.kind === 'list' && !operation.consistent && to !== this.#turn.options.node;
+      const toShow = new Map((isOrdered ? part : []).map((id) => [id as number, this.#parts.seen(id)]));
+      this.#askOne({ ...call, to, partitions: part, asking: one, mayBeDone, lookMs: 0, toShow });
     }
   }
 
@@ -189,7 +191,10 @@ export class Elsewhere {
       to,
       partitions,
       request: isLocalRead(request) ? this.#inOrder(left, partitions) : left,
-      onAnswer,
+      onAnswer: (answer, seen) => {
+        const mayWait = answer.kind === 'list' && this.#turn.now.monoMs < startMs + orderMsMax;
+        return mayWait && lacks(seen, one.toShow) ? again(mayBeDone) : onAnswer(answer);
+      },
       onEnd: (isDone) => {
         const [only, ...others] = partitions;
         if (!isDone && only !== undefined && others.length === 0) this.#parts.places.denied(only, to);
@@ -258,6 +263,19 @@ interface Attempt extends Call {
   readonly mayBeDone: boolean;
   /** While no holder can be reached, what this node knows of a key is not looked at before. */
   readonly lookMs: number;
+  /**
+   * Of a local listing: how far this node had shown to be when it was asked. The holder may not have applied that yet. It tells how far
+   * it was, and is asked again for as long as a local read would wait (I13).
+   */
+  readonly toShow: ReadonlyMap<number, Causality['positions']>;
+}
+
+function lacks(seen: readonly SeenPartition[], wanted: Attempt['toShow']): boolean {
+  return seen.some(({ partition, positions }) =>
+    positions.some((has) =>
+      wanted.get(partition)?.some(({ origin, sequence }) => origin === has.origin && sequence > has.sequence),
+    ),
+  );
 }
 
 function retried(request: ClientRequest, mayBeDone: boolean): ClientRequest {

@@ -18,7 +18,8 @@ export interface Share {
   readonly request: ClientRequest;
   /** The node itself is to do what it can for partitions that it does not have. */
   readonly isWithoutHolders?: true;
-  readonly onAnswer: (answer: NodeAnswer) => void;
+  /** `seen`: what the node that served it had applied by then. */
+  readonly onAnswer: (answer: NodeAnswer, seen: readonly SeenPartition[]) => void;
   /** Nothing more comes. `mayBeDone`: a write may take effect all the same. */
   readonly onEnd: (mayBeDone: boolean) => void;
 }
@@ -257,7 +258,7 @@ export class Shares {
     open.count = count;
     if (from !== this.#turn.options.node) this.#server.onSeen(seen);
     if (answer.kind !== 'watch') this.#open.delete(ask);
-    open.onAnswer(answer);
+    open.onAnswer(answer, seen);
   }
 
   #ended(ask: number, mayBeDone: boolean): void {
