@@ -1,4 +1,4 @@
-import { asciiText, utf8Decode } from '@skerry/base';
+import { plainBytes, asciiText, utf8Decode } from '@skerry/base';
 import { Packr } from 'msgpackr';
 import { ProtocolError } from './protocol-error.ts';
 
@@ -63,8 +63,7 @@ class WireReader {
 
   constructor(bytes: Uint8Array) {
     // Callers get plain views, also of a Buffer.
-    this.#bytes =
-      bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = bytes.constructor === Uint8Array ? bytes : plainBytes(bytes);
   }
 
   value(depth: number): Wire {

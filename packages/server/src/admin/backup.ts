@@ -23,7 +23,8 @@ export interface BackupParts {
 const quorumTimeoutMs = 10_000;
 /** What is applied is durable within some tens of milliseconds, or the disk does not work. */
 const durableTimeoutMs = 10_000;
-const ableTimeoutMs = 2_000;
+/** A backup without a quorum waits no longer for the disk. */
+const localSaveMsMax = 2_000;
 /** Who takes nothing for so long has gone: an open view keeps the storage from using old space again. */
 const idleMs = 60_000;
 
@@ -66,7 +67,7 @@ async function untilCaughtUp({ requests, save, applied }: BackupParts): Promise<
 async function saveIfAble({ save, applied, stored }: BackupParts): Promise<void> {
   const known = applied();
   save();
-  for (const untilMs = performance.now() + ableTimeoutMs; performance.now() < untilMs; await pause(10)) {
+  for (const untilMs = performance.now() + localSaveMsMax; performance.now() < untilMs; await pause(10)) {
     const source = stored();
     if (source === null) return;
     const has = storedPartitions(source);
