@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { fillDocument } from './document-initial.ts';
 import { loadDocumentEngine, type DocumentEngine } from './index.ts';
 
 type Draft = Record<string, unknown>;
@@ -91,6 +92,13 @@ describe('what a document cannot keep', () => {
     }
     // Automerge is as well as before.
     expect(stored((draft) => void (draft['n'] = 1))).toEqual({ n: 1 });
+  });
+
+  it('is refused where a member is named __proto__, and never left out in silence', () => {
+    const value = JSON.parse('{"__proto__":[]}') as Draft;
+    for (const [, write] of ways) expect(() => stored((draft) => write(draft, value))).toThrow(/"__proto__"/);
+    expect(() => stored((draft) => void (draft['__proto__'] = []))).toThrow(/"__proto__"/);
+    expect(() => stored((draft) => fillDocument(draft, value))).toThrow(/"__proto__"/);
   });
 
   it('is refused also where it is too deep to be looked at', () => {

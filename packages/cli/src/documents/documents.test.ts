@@ -29,7 +29,8 @@ function counted(value: unknown, writes: string[], path = ''): unknown {
 }
 
 describe('making a document read as given JSON', () => {
-  const json = fc.jsonValue({ maxDepth: 3 });
+  // A real draft refuses this name; the plain one of these tests would take it for its prototype.
+  const json = fc.jsonValue({ maxDepth: 3 }).filter((value) => !JSON.stringify(value).includes('"__proto__":'));
   const object = fc.dictionary(fc.constantFrom('a', 'b', 'c'), json, { maxKeys: 3 });
 
   test('leads from any object to any other', () => {
