@@ -225,6 +225,14 @@ describe('a region in which all holders of a partition are away', () => {
     expect(world.settle(world.call(rest[0]!, read))).toMatchObject({ view: { total: '5' } });
   });
 
+  it('calls a write undecided that a holder was handed and has committed, if no answer comes back', () => {
+    const { world, holders, rest } = placed();
+    world.passes = (from, to) => to !== rest[0] || !holders.includes(from);
+    const answer = world.settle(world.call(rest[0]!, set(k1, 'handed'), { timeoutMs: 300 }));
+    expect(answer).toMatchObject({ timeout: true, outcome: 'undecided' });
+    expect(valueOf(world.settle(world.call(holders[0]!, get(k1))))).toBe('handed');
+  });
+
   it('takes nothing out of a set that it cannot see', () => {
     const { world, holders, rest } = placed();
     const element = (action: 'add' | 'remove'): Operation => ({
