@@ -1,5 +1,4 @@
 import { Region } from '../../faults/lib/region.ts';
-import { bundledSkerry } from '../lib/programs.ts';
 import type { SystemUnderTest } from './cluster.ts';
 
 export function skerrySystem(version: string): SystemUnderTest {
@@ -11,9 +10,7 @@ export function skerrySystem(version: string): SystemUnderTest {
     settings: 'defaults',
     start: async ({ nodes, folder, nodeArgs }) => {
       const settings = { unsafeFaultInjection: false };
-      // As people install it; a profile tells more of the packages, where each module is a file.
-      const bundled = { bin: bundledSkerry };
-      const region = await Region.start({ nodes, folder, nodeArgs, settings, ...(nodeArgs.length > 0 ? {} : bundled) });
+      const region = await Region.start({ nodes, folder, nodeArgs, settings });
       return {
         target: { client: 'skerry', endpoints: region.nodes.map(({ clientUrl }) => clientUrl) },
         processIds: () => region.nodes.map(({ pid }) => pid ?? 0),

@@ -1,7 +1,6 @@
 import { Region } from '../../faults/lib/region.ts';
 import type { RegionNode } from '../../faults/lib/region-node.ts';
 import { pause, until } from '../../faults/lib/until.ts';
-import { bundledSkerry } from '../lib/programs.ts';
 import { spreadOf } from '../lib/statistics.ts';
 
 const inFlight = 256;
@@ -23,7 +22,7 @@ export interface RestartOptions {
  * second from the start of its process on; those that another leader answered count for none.
  */
 export async function measureRestarts({ rounds, folder, say }: RestartOptions): Promise<number[][]> {
-  const region = await Region.start({ folder, bin: bundledSkerry, settings: { unsafeFaultInjection: false } });
+  const region = await Region.start({ folder, settings: { unsafeFaultInjection: false } });
   try {
     const db = await region.client();
     let count = 0;

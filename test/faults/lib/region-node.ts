@@ -3,13 +3,13 @@ import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** The built `skerry` command. */
-export const skerryBin: string = join(
-  dirname(createRequire(import.meta.url).resolve('@skerry/cli')),
-  '..',
-  'bin',
-  'skerry.mjs',
-);
+const cliFolder = join(dirname(createRequire(import.meta.url).resolve('@skerry/cli')), '..');
+
+/** The built `skerry` command, as people install it. */
+export const skerryBin: string = join(cliFolder, '..', '..', 'dist', 'skerry', 'skerry.cjs');
+
+/** The same, one file a module: profiles name them, and faults reach into them. It takes several times as long to start. */
+const unbundledBin = join(cliFolder, 'bin', 'skerry.mjs');
 
 export interface RegionNodeOptions {
   readonly name: string;
@@ -24,7 +24,7 @@ export interface RegionNodeOptions {
   readonly env: Readonly<Record<string, string>>;
   /** A program and arguments before those of Node. It must become the process of the node, as `exec` does. */
   readonly runner: readonly string[];
-  /** For Node itself: a profile, a memory limit. */
+  /** For Node itself: a profile, a fault. With any, this build runs one file a module. */
   readonly nodeArgs: readonly string[];
   /** What the process sends over its IPC channel. */
   readonly onMessage?: (message: unknown) => void;
@@ -123,14 +123,14 @@ export class RegionNode {
     } = {},
   ): void {
     if (this.#child !== null) throw new Error(`${this.name} runs already`);
-    const { configFile, logFile, bin = skerryBin, env, runner, nodeArgs, onMessage } = this.#options;
+    const { configFile, logFile, bin, env, runner, onMessage } = this.#options;
+    const nodeArgs = [...this.#options.nodeArgs, ...(extra.nodeArgs ?? [])];
     const log = openSync(logFile, 'a');
     const [program = process.execPath, ...args] = [
       ...runner,
       process.execPath,
       ...nodeArgs,
-      ...(extra.nodeArgs ?? []),
-      extra.bin ?? bin,
+      extra.bin ?? bin ?? (nodeArgs.length > 0 ? unbundledBin : skerryBin),
       'server',
       '--config',
       configFile,

@@ -19,7 +19,7 @@ afterEach(async () => {
  * changed needs a new format: raise `formatVersion` (and `peerProtocolVersion`, if records of the applied state are
  * concerned), make folders of it by `SKERRY_KEEP_FOLDERS=FORMAT npx vitest run --project integration test/integration/versions`,
  * leave the old ones where they are, and carry them over at the start.
- * What they do not hold they do not guard: commands of several regions, such as those of a re-seeding, are none of it. `SKERRY_BIN` names the `skerry.mjs` of another build to make them with.
+ * What they do not hold they do not guard: commands of several regions, such as those of a re-seeding, are none of it. `SKERRY_BIN` names the `skerry` command of another build to make them with.
  */
 const { SKERRY_KEEP_FOLDERS: keep, SKERRY_BIN: bin } = process.env;
 // Skipped unless told to, since the folders are kept.
