@@ -5,7 +5,12 @@ const shared = {
   ssr: { resolve: { conditions: ['skerry:source', 'node', 'import', 'module', 'default'] } },
 };
 
-const common = { retry: 0, setupFiles: ['./test/setup/no-stray-output.ts', './test/setup/seeded-properties.ts'] };
+/** Files of one worker share their modules: to load and optimize them anew for each takes a third of the unit tests' time. */
+const common = {
+  retry: 0,
+  isolate: false,
+  setupFiles: ['./test/setup/no-stray-output.ts', './test/setup/seeded-properties.ts'],
+};
 
 /** Real processes and disks: one file at a time, after the unit tests, with time to start and stop them. */
 const processes = {
