@@ -5,12 +5,15 @@ const shared = {
   ssr: { resolve: { conditions: ['skerry:source', 'node', 'import', 'module', 'default'] } },
 };
 
-/** Files of one worker share their modules: to load and optimize them anew for each takes a third of the unit tests' time. */
-const common = {
-  retry: 0,
-  isolate: false,
-  setupFiles: ['./test/setup/no-stray-output.ts', './test/setup/seeded-properties.ts'],
-};
+const common = { retry: 0, setupFiles: ['./test/setup/no-stray-output.ts', './test/setup/seeded-properties.ts'] };
+
+const inProcess = { ...common, maxWorkers: '100%', sequence: { groupOrder: 0 }, testTimeout: 30_000 };
+
+/**
+ * Packages without sockets and timers, whose tests leave nothing running. Their files share a process: to load and optimize
+ * the modules anew for each would take a third of their time.
+ */
+const pure = ['checkers', 'crdt', 'raft', 'replica', 'simulator'].map((name) => `packages/${name}/src/**/*.test.ts`);
 
 /** Real processes and disks: one file at a time, after the unit tests, with time to start and stop them. */
 const processes = {
@@ -31,14 +34,13 @@ export default defineConfig({
   ...shared,
   test: {
     projects: [
+      { ...shared, test: { ...inProcess, name: 'pure', isolate: false, include: pure } },
       {
         ...shared,
         test: {
-          ...common,
+          ...inProcess,
           name: 'unit',
-          maxWorkers: '100%',
-          sequence: { groupOrder: 0 },
-          testTimeout: 30_000,
+          exclude: pure,
           include: ['packages/*/src/**/*.test.ts', 'test/{tidy,lib,faults,bench,planted,fuzz}/**/*.test.ts'],
         },
       },

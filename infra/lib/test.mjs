@@ -12,7 +12,7 @@ export function testSteps(vitestArgs) {
   return [
     ...staticSteps(),
     ['system tools', installSystemTools],
-    ['tests', () => vitest(['unit', 'integration', 'patient'], vitestArgs)],
+    ['tests', () => vitest(['pure', 'unit', 'integration', 'patient'], vitestArgs)],
   ];
 }
 

@@ -2,12 +2,11 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CompiledCode } from './compiled-code.ts';
 
 // V8 remembers what this process has compiled; each start shall be as that of a new one.
 setFlagsFromString('--no-compilation-cache');
-afterAll(() => setFlagsFromString('--compilation-cache'));
 
 let folder: string;
 let kept: string;

@@ -131,7 +131,7 @@ async function failuresOf(
 ): Promise<Caught[]> {
   const report = join(tmpdir(), `skerry-planted-${process.pid}.json`);
   const vitest = join(folder, 'node_modules', 'vitest', 'vitest.mjs');
-  const args = [vitest, 'run', '--project', 'unit', '--reporter=json', `--outputFile.json=${report}`, ...files];
+  const args = [vitest, 'run', '--reporter=json', `--outputFile.json=${report}`, ...files];
   const { code, output } = await runChild(args, { cwd: folder, silenceMsMax: 240_000, env });
   if (code === null) return [{ by: 'hang', said: `${files.join(' ')} does not end`, seed: null }];
   if (code === 0) {
