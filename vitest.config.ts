@@ -1,4 +1,4 @@
-import { defineConfig } from 'vitest/config';
+import { defaultExclude, defineConfig } from 'vitest/config';
 
 const shared = {
   resolve: { conditions: ['skerry:source'] },
@@ -40,7 +40,7 @@ export default defineConfig({
         test: {
           ...inProcess,
           name: 'unit',
-          exclude: pure,
+          exclude: [...defaultExclude, ...pure],
           include: ['packages/*/src/**/*.test.ts', 'test/{tidy,lib,faults,bench,planted,fuzz}/**/*.test.ts'],
         },
       },
