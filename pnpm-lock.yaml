@@ -36,6 +36,9 @@ catalogs:
     commander:
       specifier: ^14.0.3
       version: 14.0.3
+    diff:
+      specifier: ^9.0.0
+      version: 9.0.0
     fast-check:
       specifier: ^4.10.2
       version: 4.10.2
@@ -119,12 +122,6 @@ importers:
       lmdb:
         specifier: ^3.5.6
         version: 3.5.6
-      msgpackr:
-        specifier: ^2.1.3
-        version: 2.1.3
-      ws:
-        specifier: ^8.23.0
-        version: 8.23.0
 
   infra/generate:
     devDependencies:
@@ -143,6 +140,9 @@ importers:
       rolldown:
         specifier: 'catalog:'
         version: 1.2.19
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
 
   packages/api:
     dependencies:
@@ -190,6 +190,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 14.0.3
+      diff:
+        specifier: 'catalog:'
+        version: 9.0.0
       ignore:
         specifier: 'catalog:'
         version: 7.0.18
@@ -239,6 +242,12 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../client
+      '@skerry/crdt':
+        specifier: workspace:*
+        version: link:../crdt
+      '@skerry/recipes':
+        specifier: workspace:*
+        version: link:../recipes
     devDependencies:
       '@zag-js/preact':
         specifier: 'catalog:'
@@ -246,6 +255,9 @@ importers:
       '@zag-js/tree-view':
         specifier: 'catalog:'
         version: 1.44.0
+      diff:
+        specifier: 'catalog:'
+        version: 9.0.0
       preact:
         specifier: 'catalog:'
         version: 11.3.0
@@ -345,6 +357,9 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../base
+      '@skerry/crdt':
+        specifier: workspace:*
+        version: link:../crdt
       '@skerry/link-direct':
         specifier: workspace:*
         version: link:../link-direct
@@ -366,6 +381,9 @@ importers:
       fastify:
         specifier: 'catalog:'
         version: 5.12.8
+      lossless-json:
+        specifier: 'catalog:'
+        version: 4.3.3
       pino:
         specifier: 'catalog:'
         version: 10.4.0
@@ -1514,6 +1532,10 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  diff@9.0.0:
+    resolution: {integrity: sha512-svtcdpS8CgJyqAjEQIXdb3OjhFVVYjzGAPO8WGCmRbrml64SPw/jJD4GoE98aR7r25A0XcgrK3F02yw9R/vhQw==}
+    engines: {node: '>=0.3.1'}
 
   emoji-regex@8.0.0:
     resolution: {integrity: sha512-MSjYzcWNOA0ewAHpz0MxpYFvwg6yjy1NG3xteoqz644VCo/RPgnr1/GGt+ic3iJTzQ8Eu3TdM14SawnVUmGE6A==}
@@ -2822,6 +2844,8 @@ snapshots:
   dequal@2.0.3: {}
 
   detect-libc@2.1.2: {}
+
+  diff@9.0.0: {}
 
   emoji-regex@8.0.0: {}
 

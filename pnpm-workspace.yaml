@@ -16,6 +16,7 @@ catalog:
   '@zag-js/tree-view': ~1.44.0
   axe-core: ^4.14.1
   commander: ^14.0.3
+  diff: ^9.0.0
   fast-check: ^4.10.2
   fastify: ^5.12.8
   github-slugger: ^2.0.0

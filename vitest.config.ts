@@ -16,7 +16,7 @@ const integration = 'test/integration/**';
 
 /** These tests mostly wait and share no port, so their files can run concurrently. */
 const concurrent = [
-  'test/integration/{chart,link-nats,packages,storage,versions}/**/*.system.test.ts',
+  'test/integration/{chart,deploy,link-nats,packages,storage,versions}/**/*.system.test.ts',
   'test/integration/region/{slow-lines,straight}.system.test.ts',
 ];
 

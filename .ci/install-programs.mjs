@@ -1,12 +1,12 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CommandError, run } from '../infra/lib/process.mjs';
+import { cacheDirectory, CommandError, run } from '../infra/lib/process.mjs';
 import { extendPath, localPrefixes, missingPrograms, systemPrograms } from '../infra/lib/system-programs.mjs';
 
 /** Installs the missing programs of `npm run test:system`, without starting a service. Only CI does this. */
 export async function installPrograms() {
   extendPath();
-  const missing = missingPrograms();
+  const missing = missingPrograms().filter(({ source }) => source !== 'Go');
   if (missing.length > 0) console.log(`Installing ${missing.map(({ name }) => name).join(', ')}…`);
   const debian = missing.filter(({ source }) => source === 'Debian');
   if (debian.length > 0) await mustRun('apt-get', ['update', '-qq']);
@@ -18,6 +18,26 @@ export async function installPrograms() {
     const prefix = localPrefixes['conda-forge'];
     await mustRun('micromamba', ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', ...packages]);
   }
+  const python = missing.filter(({ source }) => source === 'PyPI').map((program) => program.package);
+  if (python.length > 0) {
+    await mustRun('python3', ['-m', 'venv', localPrefixes.PyPI]);
+    await mustRun(join(localPrefixes.PyPI, 'bin', 'pip'), ['install', '--quiet', '--no-compile', ...python]);
+  }
+}
+
+/** Builds the pinned Go programs. It takes about a minute of CPU time, so it uses only the time that other work leaves idle. */
+export async function buildGoPrograms() {
+  // Omitting debug information, and optimizations of the program's own code, shortens the build.
+  const flags = ['-gcflags=all=-dwarf=false', '-gcflags=github.com/nats-io/...=-N -l -dwarf=false', '-ldflags=-s -w'];
+  const go = ['nice', '-n', '19', 'go', 'install', ...flags];
+  for (const program of systemPrograms.filter(({ source }) => source === 'Go'))
+    await mustRun('env', [`GOBIN=${localPrefixes.Go}`, 'CGO_ENABLED=0', ...go, program.package]);
+}
+
+/** Installs the newest Node.js into `.cache/node`, which is not on PATH. The lower bound rules out an outdated mirror. */
+export function installNewestNode() {
+  const prefix = join(cacheDirectory, 'node');
+  return mustRun('micromamba', ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', 'nodejs>=26']);
 }
 
 /** @param {readonly string[]} packages */

@@ -5,7 +5,7 @@ name: skerry-regions
 x-node: &node
   image: skerry
   build: { context: ../.., dockerfile: infra/containers/Containerfile }
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 60s
 
 services:

@@ -1,8 +1,9 @@
+import type { Allocation } from '../../test/bench/experiments/allocation.ts';
 import type { Elections } from '../../test/bench/experiments/election.ts';
 import type { Ramp } from '../../test/bench/experiments/ramp.ts';
 import type { Guarded } from '../../test/bench/experiments/secure.ts';
 import type { Start } from '../../test/bench/experiments/start.ts';
-import type { Figure, FigureId } from '../../test/bench/figures.ts';
+import { bound, measuredText, type FigureId, type Verdict } from '../../test/bench/figures.ts';
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
 import { pageOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
@@ -17,13 +18,12 @@ type Saved<Data = unknown> = Circumstances & { readonly systems: readonly System
 
 /** The README's headline figures: those that a reader who compares stores looks for first, whether good or bad. */
 export function headlineFigures(files: Files): string {
-  const saved = load(files, 'figures') as Saved<{ figures: Figure[] }>;
-  const { command, commit, startedAt, processor, cores } = saved;
+  const saved = load(files, 'figures') as Saved<reports.FiguresData>;
   const ratio = (id: FigureId): string => {
     const value = saved.figures.find((figure) => figure.id === id)?.value ?? null;
     return value === null ? 'not measured against' : `${Number(value.toFixed(2))}×`;
   };
-  const hint = isBusy(saved) ? ` **A hint, not a result: the machine was busy (load ${saved.loadBefore}).**` : '';
+  const missed = saved.figures.filter(({ verdict }) => verdict === 'missed').length;
   return [
     `- Consistent write throughput (higher is better): ${ratio('set-vs-etcd')} etcd, ${ratio('set-vs-nats-always')} NATS KV with fsync.`,
     `- Consistent read throughput (higher is better): ${ratio('get-vs-etcd')} etcd.`,
@@ -31,11 +31,38 @@ export function headlineFigures(files: Files): string {
     `- Local read throughput (higher is better): ${ratio('local-get-vs-redis')} Redis.`,
     `- Median latency of sequential writes (lower is better): ${ratio('single-set-latency-vs-etcd')} etcd.`,
     '',
-    'etcd and NATS were measured through their Node clients, which limit their throughput, so those ratios favor Skerry. For etcd write',
-    'throughput, `etcdctl` counts where faster. See [all results and missed targets](docs/performance.md).',
+    reports.methodOf(saved),
+    `Skerry misses ${missed} of its ${saved.figures.length} benchmark targets; [Performance](docs/performance.md) names them.`,
     '',
-    `Measured on ${startedAt.slice(0, 10)} with commit ${commit} on ${cores} ${processor} cores: \`${command}\`.${hint}`,
+    provenanceOf(saved),
   ].join('\n');
+}
+
+/** The figures of the performance page, grouped by whether they meet their targets. */
+export function targetLists(files: Files): string {
+  const saved = load(files, 'figures') as Saved<reports.FiguresData>;
+  const list = (title: string, ...verdicts: readonly Verdict[]): string[] => {
+    const lines = saved.figures
+      .filter(({ verdict }) => verdicts.includes(verdict))
+      .map((figure) => {
+        const result = figure.value === null ? figure.note : measuredText(figure);
+        return `- ${figure.label}: ${result}; target ${bound(figure, figure.reach)}`;
+      });
+    return lines.length === 0 ? [] : [title, lines.join('\n')];
+  };
+  return [
+    `${reports.methodOf(saved)}\nQuartiles are in parentheses.`,
+    ...list('Targets met:', 'aim', 'reach'),
+    ...list('Targets missed:', 'missed'),
+    ...list('Not measured:', 'not measured'),
+    provenanceOf(saved),
+  ].join('\n\n');
+}
+
+function provenanceOf(saved: Saved): string {
+  const { command, commit, startedAt, processor, cores, loadBefore } = saved;
+  const hint = isBusy(saved) ? ` **A hint, not a result: the machine was busy (load ${loadBefore}).**` : '';
+  return `Measured on ${startedAt.slice(0, 10)} with commit ${commit} on ${cores} cores (\`${processor}\`): \`${command}\`.${hint}`;
 }
 
 /** One page for each saved run. Plots are not redrawn: flame graphs need profiles, which are not committed. */
@@ -67,7 +94,9 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
   }
   switch (name) {
     case 'figures':
-      return reports.figuresReport(saved as Saved<{ figures: Figure[] }>);
+      return reports.figuresReport(saved as Saved<reports.FiguresData>, subtitleOf(saved));
+    case 'allocation':
+      return reports.allocationReport((saved as Saved<{ allocations: Allocation[] }>).allocations);
     case 'ramp':
       return reports.rampReport((saved as Saved<{ ramps: Ramp[] }>).ramps, subtitleOf(saved));
     case 'start':

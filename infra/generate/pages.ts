@@ -1,5 +1,6 @@
-import { benchmarkPages, headlineFigures } from './benchmarks.ts';
+import { benchmarkPages, headlineFigures, targetLists } from './benchmarks.ts';
 import { describeErrors } from './errors.ts';
+import { writeHotCodecs } from './hot-codecs.ts';
 import { describeMetrics } from './metrics.ts';
 import { sectionOf, type Files, type Page } from './page.ts';
 import { describeLayouts } from './protocol.ts';
@@ -11,8 +12,10 @@ export function pagesOf(files: Files): Page[] {
     { path: 'docs/errors.md', render: describeErrors },
     { path: 'docs/metrics.md', render: describeMetrics },
     { path: 'docs/settings.md', render: describeSettings },
+    { path: 'packages/protocol/src/hot-codecs.ts', render: writeHotCodecs },
     sectionOf('docs/protocol.md', describeLayouts),
     sectionOf('README.md', () => headlineFigures(files)),
+    sectionOf('docs/performance.md', () => targetLists(files)),
     ...benchmarkPages(files),
   ];
 }

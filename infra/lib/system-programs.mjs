@@ -7,7 +7,7 @@ import { cacheDirectory } from './process.mjs';
  * @typedef {object} SystemProgram
  * @property {string} name
  * @property {string} tests The tests that are skipped without it.
- * @property {'Debian' | 'conda-forge'} source
+ * @property {'Debian' | 'conda-forge' | 'Go' | 'PyPI'} source
  * @property {string} package
  * @property {boolean} [isService] Installing the package would enable a service.
  * @property {string} [variable] An environment variable that names another build of the program.
@@ -17,17 +17,21 @@ import { cacheDirectory } from './process.mjs';
 export const systemPrograms = [
   { name: 'cc', tests: 'stalled disks', source: 'Debian', package: 'gcc' },
   { name: 'curl', tests: 'HTTP clients', source: 'Debian', package: 'curl' },
+  { name: 'python3', tests: 'the Python example', source: 'Debian', package: 'python3-venv' },
+  { name: 'go', tests: 'the Go example', source: 'Debian', package: 'golang-go' },
+  { name: 'javac', tests: 'the Java example', source: 'Debian', package: 'default-jdk-headless' },
+  { name: 'schemathesis', tests: 'the OpenAPI description', source: 'PyPI', package: 'schemathesis==4.32.5' },
   { name: 'fiu-run', tests: 'failing disks', source: 'Debian', package: 'fiu-utils' },
   { name: 'mkfs.ext4', tests: 'power cuts', source: 'Debian', package: 'e2fsprogs' },
   { name: 'xfs_io', tests: 'power cuts', source: 'Debian', package: 'xfsprogs' },
+  { name: 'ip', tests: 'network namespaces', source: 'Debian', package: 'iproute2' },
   { name: 'chromium', tests: 'the console', source: 'Debian', package: 'chromium', variable: 'SKERRY_CHROMIUM' },
   { name: 'systemd-analyze', tests: 'the systemd unit', source: 'Debian', package: 'systemd' },
   {
     name: 'nats-server',
     tests: 'links over NATS',
-    source: 'Debian',
-    package: 'nats-server',
-    isService: true,
+    source: 'Go',
+    package: 'github.com/nats-io/nats-server/v2@v2.15.3',
     variable: 'SKERRY_NATS_SERVER',
   },
   { name: 'promtool', tests: 'alert rules', source: 'Debian', package: 'prometheus', isService: true },
@@ -39,13 +43,21 @@ export const systemPrograms = [
 export const localPrefixes = {
   Debian: join(cacheDirectory, 'debian'),
   'conda-forge': join(cacheDirectory, 'conda'),
+  Go: join(cacheDirectory, 'go'),
+  PyPI: join(cacheDirectory, 'python'),
 };
 
 /** Makes the unpacked programs and the system's `sbin` directories visible to this process and its children. */
 export function extendPath() {
   const debian = ['bin', 'sbin'].map((name) => join(localPrefixes.Debian, 'usr', name));
-  const directories = [...debian, join(localPrefixes['conda-forge'], 'bin'), '/usr/sbin', '/sbin'];
-  process.env['PATH'] = [process.env['PATH'] ?? '', ...directories].join(delimiter);
+  const directories = [
+    ...debian,
+    ...[localPrefixes['conda-forge'], localPrefixes.PyPI].map((prefix) => join(prefix, 'bin')),
+    '/usr/sbin',
+    '/sbin',
+  ];
+  // The pinned builds come first, because the system may have an old nats-server.
+  process.env['PATH'] = [localPrefixes.Go, process.env['PATH'] ?? '', ...directories].join(delimiter);
 }
 
 /** @returns {SystemProgram[]} */

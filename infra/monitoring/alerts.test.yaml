@@ -19,6 +19,43 @@ tests:
             exp_annotations:
               summary: 'north: partition 0 has no leader, so consistent calls are blocked'
               runbook_url: docs/operations.md#skerrynoleader
+  - name: a node that is down fires an alert under any job name, and other targets do not
+    interval: 1m
+    input_series:
+      - { series: 'up{job="monitoring/skerry",instance="a"}', values: '0x10' }
+      - { series: 'up{job="kubernetes-pods",instance="b",app_kubernetes_io_name="skerry"}', values: '0x10' }
+      - { series: 'up{job="north-nodes",instance="c"}', values: '1 0x9' }
+      - { series: 'skerry_load{job="north-nodes",instance="c"}', values: '0' }
+      - { series: 'up{job="kubernetes-pods",instance="d"}', values: '0x10' }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SkerryNodeDown",alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{instance="a"}', value: 1 }
+          - { labels: '{instance="b"}', value: 1 }
+          - { labels: '{instance="c"}', value: 1 }
+  - name: a voter without data fires two alerts, but a restart fires none
+    interval: 1m
+    input_series:
+      - { series: 'skerry_voters_missing{region="north",node="a"}', values: '1x10' }
+      - { series: 'skerry_serving{region="north",node="b"}', values: '0x10' }
+      - { series: 'skerry_voters_missing{region="south",node="c"}', values: '0x4 1 0x5' }
+      - { series: 'skerry_serving{region="south",node="d"}', values: '1x4 0 1x5' }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: SkerryVoterMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north }
+            exp_annotations:
+              summary: 'north: voters that are down, unreachable or without data: 1'
+              runbook_url: docs/operations.md#skerryvotermissing
+      - eval_time: 6m
+        alertname: SkerryNodeNotServing
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north, node: b }
+            exp_annotations:
+              summary: 'b is running, but waits for its peers or its data'
+              runbook_url: docs/operations.md#skerrynodenotserving
   - name: a disk that is nearly full fires an alert
     interval: 1m
     input_series:
@@ -68,6 +105,19 @@ tests:
             exp_annotations:
               summary: 'north: partition 0 had 10 leader elections in 15 minutes'
               runbook_url: docs/operations.md#skerryelections
+  - name: calls rejected under overload
+    interval: 1m
+    input_series:
+      - { series: 'skerry_admission_rejected_total{region="north",node="a",queue="client"}', values: '0+600x10' }
+      - { series: 'skerry_admission_rejected_total{region="north",node="b",queue="client"}', values: '0+1x10' }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: SkerryOverloaded
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north, node: a }
+            exp_annotations:
+              summary: 'a is overloaded: calls wait for admission or are rejected'
+              runbook_url: docs/operations.md#skerryoverloaded
   - name: an expiring certificate
     interval: 1m
     input_series:
@@ -81,3 +131,16 @@ tests:
             exp_annotations:
               summary: 'a: its certificate or CA expires in 1d 0h 0m 0s'
               runbook_url: docs/operations.md#skerrycertificateexpiring
+  - name: writes that another region has not confirmed
+    interval: 1m
+    input_series:
+      - { series: 'skerry_region_unconfirmed_age_seconds{region="north",node="a",remote_region="south"}', values: '0+60x5' }
+      - { series: 'skerry_region_unconfirmed_age_seconds{region="north",node="a",remote_region="west"}', values: '0.2x5' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryUnconfirmedWrites
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north, remote_region: south }
+            exp_annotations:
+              summary: 'north: south has not confirmed its writes for 3m 0s'
+              runbook_url: docs/operations.md#skerryunconfirmedwrites

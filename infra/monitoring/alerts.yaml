@@ -10,12 +10,30 @@ groups:
           summary: '{{ $labels.region }}: partition {{ $labels.partition }} has no leader, so consistent calls are blocked'
           runbook_url: docs/operations.md#skerrynoleader
       - alert: SkerryNodeDown
-        expr: up{job="skerry"} == 0
+        # A target is a node if its job name or its pod label says so, or if it has served Skerry's metrics recently.
+        expr: >-
+          up{job=~".*skerry.*"} == 0
+          or up{app_kubernetes_io_name="skerry"} == 0
+          or (up == 0 and on (job, instance) last_over_time(skerry_load[6h]))
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is down, or Prometheus cannot scrape it'
           runbook_url: docs/operations.md#skerrynodedown
+      - alert: SkerryVoterMissing
+        expr: max by (region) (skerry_voters_missing > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: voters that are down, unreachable or without data: {{ $value }}'
+          runbook_url: docs/operations.md#skerryvotermissing
+      - alert: SkerryNodeNotServing
+        expr: min by (region, node) (skerry_serving) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} is running, but waits for its peers or its data'
+          runbook_url: docs/operations.md#skerrynodenotserving
       - alert: SkerryNodeCutOff
         expr: min by (region, node) (skerry_partition_quorum) == 0
         for: 1m
@@ -80,6 +98,15 @@ groups:
         annotations:
           summary: '{{ $labels.region }}: replication lag behind {{ $labels.remote_region }} is {{ $value | humanizeDuration }}'
           runbook_url: docs/operations.md#skerryregionlag
+      - alert: SkerryOverloaded
+        expr: >-
+          sum by (region, node) (rate(skerry_admission_rejected_total[5m])) > 1
+          or histogram_quantile(0.9, sum by (region, node, le) (rate(skerry_admission_queue_seconds_bucket[5m]))) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }} is overloaded: calls wait for admission or are rejected'
+          runbook_url: docs/operations.md#skerryoverloaded
       - alert: SkerryClock
         expr: max by (region, node) (skerry_clock_skewed) == 1
         for: 1m
@@ -93,3 +120,10 @@ groups:
         annotations:
           summary: '{{ $labels.node }}: its certificate or CA expires in {{ $value | humanizeDuration }}'
           runbook_url: docs/operations.md#skerrycertificateexpiring
+      - alert: SkerryUnconfirmedWrites
+        expr: max by (region, remote_region) (skerry_region_unconfirmed_age_seconds) > 30
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: {{ $labels.remote_region }} has not confirmed its writes for {{ $value | humanizeDuration }}'
+          runbook_url: docs/operations.md#skerryunconfirmedwrites

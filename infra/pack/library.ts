@@ -1,8 +1,15 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { builtinModules } from 'node:module';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
+import { esmExternalRequirePlugin } from 'rolldown/plugins';
+import { parse } from 'yaml';
 import { loadAutomerge } from './automerge.ts';
+import type { BundledPackages } from './bundled-packages.ts';
 import { Declarations } from './types.ts';
+
+/** WebAssembly, and the optional native accelerators of ws and msgpackr, which work without them. */
+const keptApart = ['@automerge/automerge', 'bufferutil', 'utf-8-validate', 'msgpackr-extract'];
 
 interface Code {
   /** Folders in `packages`; each becomes a file of that name. What several need is in files that they share. */
@@ -11,26 +18,39 @@ interface Code {
   readonly apart: readonly string[];
   /** The client has another socket there. */
   readonly forBrowsers: boolean;
+  /** If set, third-party packages other than Automerge are bundled and recorded here. Otherwise they stay imports. */
+  readonly bundled?: BundledPackages;
 }
 
 /** Bundles packages for programs, and their types. Resolves to the names of the packages that the code still imports. */
 export async function bundleCode(
   repository: string,
   folder: string,
-  { names, apart, forBrowsers }: Code,
+  { names, apart, forBrowsers, bundled }: Code,
 ): Promise<string[]> {
   const packages = join(repository, 'packages');
   rmSync(folder, { recursive: true, force: true });
   const taken = new Set<string>();
+  const isExternal = (id: string): boolean => {
+    if (id.startsWith('@skerry/')) return apart.includes(id);
+    return bundled === undefined ? !/^[./#]/.test(id) : keptApart.includes(packageOf(id));
+  };
   for (const platform of forBrowsers ? (['node', 'browser'] as const) : (['node'] as const)) {
     const bundle = await rolldown({
       input: Object.fromEntries(names.map((name) => [name, join(packages, name, 'dist', 'index.js')])),
       platform,
-      plugins: [loadAutomerge(platform)],
-      external: (id) => !/^[./#]/.test(id) && (apart.includes(id) || !id.startsWith('@skerry/')),
+      // Importing Node's modules spares the code `createRequire`, which breaks when an application bundles it as CommonJS.
+      plugins: [
+        loadAutomerge(platform),
+        bundled && [
+          esmExternalRequirePlugin({ external: builtinModules.flatMap((name) => [name, `node:${name}`]) }),
+          bundled.plugin(),
+        ],
+      ],
+      external: isExternal,
     });
     const dir = platform === 'node' ? folder : join(folder, platform);
-    const { output } = await bundle.write({ dir, format: 'esm', chunkFileNames: '[name].js' });
+    const { output } = await bundle.write({ dir, format: 'esm', chunkFileNames: '[name].js', polyfillRequire: false });
     await bundle.close();
     for (const each of output) {
       if (each.type !== 'chunk') continue;
@@ -58,7 +78,6 @@ interface Manifest {
   readonly license: string;
   readonly type: string;
   readonly engines: Readonly<Record<string, string>>;
-  readonly dependencies: Readonly<Record<string, string>>;
 }
 
 export interface Library {
@@ -78,12 +97,15 @@ export async function bundleLibrary(repository: string, library: Library): Promi
   mkdirSync(folder, { recursive: true });
   const taken = await bundleCode(repository, folder, { names: [name], apart: peers, forBrowsers });
   const manifest = read(join(repository, 'packages', name, 'package.json'));
-  const { dependencies: ranges } = read(join(repository, 'package.json'));
+  const { catalog: ranges } = parse(readFileSync(join(repository, 'pnpm-workspace.yaml'), 'utf8')) as {
+    catalog: Record<string, string>;
+  };
   const rangesOf = (names: readonly string[]): Record<string, string> =>
     Object.fromEntries(
       names.toSorted().map((each) => {
         const range = each.startsWith('@skerry/') ? manifest.version : ranges[each];
-        if (range === undefined) throw new Error(`@skerry/${name} needs ${each}, which package.json does not list`);
+        if (range === undefined)
+          throw new Error(`@skerry/${name} needs ${each}, which the catalog in pnpm-workspace.yaml does not list`);
         return [each, range];
       }),
     );

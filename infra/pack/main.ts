@@ -1,6 +1,7 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { BundledPackages } from './bundled-packages.ts';
 import { bundleCode, bundleLibrary } from './library.ts';
 import { bundleProgram } from './program.ts';
 
@@ -8,15 +9,18 @@ const repository = fileURLToPath(new URL('../../../', import.meta.url));
 const dist = join(repository, 'dist');
 
 // The package `skerry` is the repository itself, with `dist/skerry` and `dist/library`: so it can be installed from a git URL.
-// A cluster may run from there: it misses its files for no longer than a rename takes.
-await bundleProgram(repository, join(dist, 'skerry.new'));
-rmSync(join(dist, 'skerry'), { recursive: true, force: true });
-renameSync(join(dist, 'skerry.new'), join(dist, 'skerry'));
+const bundled = new BundledPackages();
 await bundleCode(repository, join(dist, 'library'), {
   names: ['client', 'recipes', 'config'],
   apart: [],
   forBrowsers: true,
+  bundled,
 });
+// A cluster may be running from `dist/skerry`, so its files are missing only during a rename.
+await bundleProgram(repository, join(dist, 'skerry.new'), bundled);
+bundled.write(repository, join(dist, 'skerry.new'));
+rmSync(join(dist, 'skerry'), { recursive: true, force: true });
+renameSync(join(dist, 'skerry.new'), join(dist, 'skerry'));
 
 const client = '@skerry/client';
 await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional: ['@automerge/automerge'] });

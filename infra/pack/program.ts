@@ -1,7 +1,7 @@
-import { chmodSync, cpSync, rmSync } from 'node:fs';
+import { chmodSync, cpSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { rolldown, type OutputOptions, type Plugin } from 'rolldown';
-import { Notices } from './notices.ts';
+import type { BundledPackages } from './bundled-packages.ts';
 
 /** What is there as a package of its own: a native module, and WebAssembly beside the code. */
 const packagesApart = [/^lmdb($|\/)/, /^@automerge\/automerge($|\/)/];
@@ -13,10 +13,9 @@ const packagesApart = [/^lmdb($|\/)/, /^@automerge\/automerge($|\/)/];
  * A program that is started by its path, as `new URL('./worker.js', import.meta.url)` for a worker thread or a process, becomes a
  * file of its own beside them, and the path leads there.
  */
-export async function bundleProgram(repository: string, folder: string): Promise<void> {
+export async function bundleProgram(repository: string, folder: string, bundled: BundledPackages): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   const cli = join(repository, 'packages', 'cli', 'dist');
-  const notices = new Notices();
   const programs = new Map([[join(cli, '..', 'bin', 'skerry.mjs'), 'skerry.cjs']]);
   const build = async (file: string, name: string, output: OutputOptions): Promise<void> => {
     const bundle = await rolldown({
@@ -26,7 +25,7 @@ export async function bundleProgram(repository: string, folder: string): Promise
       plugins: [
         separatePrograms({ repository, folder, programs }),
         ...(name === 'command' ? [serverApart] : []),
-        notices.plugin(),
+        bundled.plugin(),
       ],
     });
     await bundle.write({
@@ -54,8 +53,10 @@ export async function bundleProgram(repository: string, folder: string): Promise
     if (name !== 'skerry.cjs')
       await build(file, basename(name, '.mjs'), { codeSplitting: false, format: 'esm', entryFileNames: '[name].mjs' });
   }
-  cpSync(join(repository, 'packages', 'console', 'dist', 'page'), join(folder, 'console'), { recursive: true });
-  notices.write(join(folder, 'notices.txt'));
+  const consoleBuild = join(repository, 'packages', 'console', 'dist');
+  cpSync(join(consoleBuild, 'page'), join(folder, 'console'), { recursive: true });
+  const consoleModules = JSON.parse(readFileSync(join(consoleBuild, 'modules.json'), 'utf8')) as string[];
+  bundled.add(consoleModules.map((path) => resolve(consoleBuild, path)));
 }
 
 /** A node's parts are in `server.cjs` alone, which is loaded for all that is about `skerry server`. */

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { isAbsolute, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { defineConfig, type Plugin } from 'vite';
@@ -22,6 +22,22 @@ function compressed(): Plugin {
   };
 }
 
+/** Lists the page's modules, from which `infra/pack` derives the license notices and the SBOM. */
+function moduleList(): Plugin {
+  return {
+    name: 'module-list',
+    writeBundle(_, bundle) {
+      const dist = join(outDir, '..');
+      const ids = Object.values(bundle).flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+      const paths = ids
+        .map((id) => id.replace(/^\0/, ''))
+        .filter(isAbsolute)
+        .map((path) => relative(dist, path));
+      writeFileSync(join(dist, 'modules.json'), JSON.stringify(paths));
+    },
+  };
+}
+
 export default defineConfig({
   root: fileURLToPath(new URL('.', import.meta.url)),
   // Under whatever path a proxy shows it.
@@ -38,5 +54,5 @@ export default defineConfig({
     reportCompressedSize: false,
     chunkSizeWarningLimit: 8_000,
   },
-  plugins: [compressed()],
+  plugins: [moduleList(), compressed()],
 });

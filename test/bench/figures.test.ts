@@ -9,15 +9,16 @@ describe('figuresOf', () => {
   });
 
   test.each([
-    ['set-vs-etcd', 10, 'aim'],
-    ['set-vs-etcd', 9.99, 'reach'],
-    ['set-vs-etcd', 6, 'reach'],
-    ['set-vs-etcd', 5.99, 'missed'],
-    ['single-set-latency-vs-etcd', 0.5, 'aim'],
-    ['single-set-latency-vs-etcd', 0.51, 'reach'],
-    ['single-set-latency-vs-etcd', 0.81, 'missed'],
+    ['set-vs-etcd', 5, 'aim'],
+    ['set-vs-etcd', 4.99, 'reach'],
+    ['set-vs-etcd', 3, 'reach'],
+    ['set-vs-etcd', 2.99, 'missed'],
+    ['single-set-latency-vs-etcd', 0.8, 'aim'],
+    ['single-set-latency-vs-etcd', 0.81, 'reach'],
+    ['single-set-latency-vs-etcd', 1.21, 'missed'],
     ['ramp-success', 1, 'aim'],
-    ['ramp-success', 0.99999, 'missed'],
+    ['ramp-success', 0.89999, 'missed'],
+    ['set-vs-previous', 9, 'reach'],
   ] as const)('judges %s of %d as %s', (id, value, verdict) => {
     expect(figuresOf({ [id]: { value } }).find((figure) => figure.id === id)?.verdict).toBe(verdict);
   });
@@ -32,16 +33,16 @@ describe('figureTable', () => {
     return line.split('|').map((cell) => cell.trim());
   };
 
-  test('shows reach, aim, the figure with its range, and the verdict', () => {
-    const spread = { median: 6.123, min: 5, max: 7.5 };
+  test('shows reach, aim, the figure with its quartiles, and the verdict', () => {
+    const spread = { median: 6.123, q1: 5.5, q3: 7, min: 5, max: 7.5 };
     expect(
       rowOf({ 'set-vs-etcd': { value: 6.123, spread, cold: 2 } }, 'set throughput, relative to etcd').slice(2, 7),
-    ).toEqual(['≥ 6 ×', '≥ 10 ×', '6.12 × (5 × to 7.5 ×)', 'target met', '2 ×']);
+    ).toEqual(['≥ 3×', '≥ 5×', '6.12× (5.5× to 7×)', 'stretch target met', '2×']);
   });
 
   test('does not round a share up to all', () => {
-    expect(rowOf({ 'ramp-success': { value: 0.999999 } }, 'success rate')[4]).toBe('99.99 %');
-    expect(rowOf({ 'ramp-success': { value: 1 } }, 'success rate')[4]).toBe('100 %');
+    expect(rowOf({ 'ramp-success': { value: 0.999999 } }, 'share of the peak')[4]).toBe('99.99 %');
+    expect(rowOf({ 'ramp-success': { value: 1 } }, 'share of the peak')[4]).toBe('100 %');
   });
 
   test('says why a figure is missing', () => {

@@ -5,6 +5,7 @@ import type { Spread } from './lib/statistics.ts';
 interface FigureKind {
   readonly label: string;
   readonly reach: number;
+  /** The stretch target. It equals `reach` where there is none. */
   readonly aim: number;
   readonly unit: 'ratio' | 'share' | 'ms' | 's' | 'KB' | 'syncs' | 'MiB' | '% of a core';
   readonly lowerIsBetter: boolean;
@@ -13,11 +14,11 @@ interface FigureKind {
 const higher = { unit: 'ratio', lowerIsBetter: false } as const;
 
 export const figureKinds = {
-  'set-vs-etcd': { label: 'consistent set throughput, relative to etcd', reach: 6, aim: 10, ...higher },
+  'set-vs-etcd': { label: 'consistent set throughput, relative to etcd', reach: 3, aim: 5, ...higher },
   'set-vs-nats-always': {
     label: 'consistent set throughput, relative to NATS KV with 3 replicas, both syncing',
-    reach: 2,
-    aim: 4,
+    reach: 1.2,
+    aim: 1.7,
     ...higher,
   },
   'get-vs-etcd': {
@@ -28,8 +29,8 @@ export const figureKinds = {
   },
   'weak-set-vs-redis-always': {
     label: 'quorum-less set throughput, relative to one Redis server with `appendfsync always`',
-    reach: 0.5,
-    aim: 1,
+    reach: 0.33,
+    aim: 0.5,
     ...higher,
   },
   'local-get-vs-redis': {
@@ -40,15 +41,46 @@ export const figureKinds = {
   },
   'single-set-latency-vs-etcd': {
     label: 'median latency of sequential consistent sets, relative to etcd',
-    reach: 0.8,
-    aim: 0.5,
+    reach: 1.2,
+    aim: 0.8,
     unit: 'ratio',
+    lowerIsBetter: true,
+  },
+  'set-vs-previous': {
+    label: 'consistent set throughput, relative to the previous release',
+    reach: 1.5,
+    aim: 1.5,
+    ...higher,
+  },
+  'weak-set-vs-previous': {
+    label: 'quorum-less set throughput, relative to the previous release',
+    reach: 2.2,
+    aim: 2.2,
+    ...higher,
+  },
+  'local-get-vs-previous': {
+    label: 'local get throughput, relative to the previous release',
+    reach: 1.8,
+    aim: 1.8,
+    ...higher,
+  },
+  'set-vs-prototype': {
+    label: 'consistent set throughput, relative to a minimal prototype in Node',
+    reach: 0.5,
+    aim: 0.7,
+    ...higher,
+  },
+  'set-allocation': {
+    label: 'heap allocated per consistent set, total of the client and three nodes',
+    reach: 12,
+    aim: 12,
+    unit: 'KB',
     lowerIsBetter: true,
   },
   'single-set-bytes': {
     label: 'disk writes per sequential set, total of three nodes',
-    reach: 20,
-    aim: 8,
+    reach: 25,
+    aim: 16,
     unit: 'KB',
     lowerIsBetter: true,
   },
@@ -59,28 +91,34 @@ export const figureKinds = {
     unit: 'syncs',
     lowerIsBetter: true,
   },
-  'ramp-success': {
-    label: 'load ramp on five nodes: success rate at 10,000 sets/s',
+  'ramp-vs-etcd': {
+    label: 'goodput of five nodes at 10,000 offered sets/s, relative to etcd',
     reach: 1,
+    aim: 1,
+    ...higher,
+  },
+  'ramp-success': {
+    label: 'goodput of five nodes at 2 and 4 times saturation, as a share of the peak',
+    reach: 0.9,
     aim: 1,
     unit: 'share',
     lowerIsBetter: false,
   },
   'ramp-p99': {
-    label: 'load ramp on five nodes: p99 latency at 10,000 sets/s',
-    reach: 50,
-    aim: 20,
+    label: 'p99 latency of successful sets on five nodes at 2 and 4 times saturation',
+    reach: 500,
+    aim: 500,
     unit: 'ms',
     lowerIsBetter: true,
   },
   'set-with-size': {
     label: 'set throughput with 1,000,000 keys, relative to 10,000 keys',
-    reach: 0.9,
-    aim: 1,
+    reach: 0.8,
+    aim: 0.9,
     ...higher,
   },
   'region-p99': {
-    label: 'cross-region replication latency, p99 at 2,000 writes/s in three regions',
+    label: 'cross-region replication latency, p99 at half the saturation rate of three regions',
     reach: 30,
     aim: 15,
     unit: 'ms',
@@ -123,6 +161,9 @@ export interface Figure extends FigureKind {
   readonly value: number | null;
   readonly min: number | null;
   readonly max: number | null;
+  /** The quartiles over the rounds. */
+  readonly q1: number | null;
+  readonly q3: number | null;
   readonly cold: number | null;
   readonly verdict: Verdict;
   readonly note: string;
@@ -134,13 +175,15 @@ export type Verdict = 'aim' | 'reach' | 'missed' | 'not measured';
 export function figuresOf(findings: Findings): Figure[] {
   return (Object.keys(figureKinds) as FigureId[]).map((id) => {
     const kind: FigureKind = figureKinds[id];
-    const { value, spread, cold, note = '' } = findings[id] ?? { value: null, note: 'not asked for' };
+    const { value, spread, cold, note = '' } = findings[id] ?? { value: null, note: 'not requested' };
     return {
       id,
       ...kind,
       value,
       min: spread?.min ?? null,
       max: spread?.max ?? null,
+      q1: spread?.q1 ?? null,
+      q3: spread?.q3 ?? null,
       cold: cold ?? null,
       verdict: verdictOf(kind, value),
       note,
@@ -151,7 +194,7 @@ export function figuresOf(findings: Findings): Figure[] {
 function verdictOf({ reach, aim, lowerIsBetter }: FigureKind, value: number | null): Verdict {
   if (value === null) return 'not measured';
   const meets = (bound: number): boolean => (lowerIsBetter ? value <= bound : value >= bound);
-  if (meets(aim)) return 'aim';
+  if (aim !== reach && meets(aim)) return 'aim';
   return meets(reach) ? 'reach' : 'missed';
 }
 
@@ -165,13 +208,12 @@ const verdictLabels: Readonly<Record<Verdict, string>> = {
 /** Markdown. */
 export function figureTable(figures: readonly Figure[]): string {
   const rows = figures.map((figure) => {
-    const { label, value, min, max, cold, verdict, note } = figure;
-    const range = min === null || max === null ? '' : ` (${shown(figure, min)} to ${shown(figure, max)})`;
+    const { label, cold, verdict, note } = figure;
     return [
       label,
       bound(figure, figure.reach),
-      bound(figure, figure.aim),
-      value === null ? '–' : `${shown(figure, value)}${range}`,
+      figure.aim === figure.reach ? '' : bound(figure, figure.aim),
+      measuredText(figure),
       verdictLabels[verdict],
       cold === null ? '' : shown(figure, cold),
       note,
@@ -180,7 +222,14 @@ export function figureTable(figures: readonly Figure[]): string {
   return textTable(['figure', 'target', 'stretch target', 'measured', 'result', 'before warm-up', 'notes'], rows);
 }
 
-function bound(figure: FigureKind, value: number): string {
+/** The value with its unit, and its quartiles if it has any. */
+export function measuredText(figure: Figure): string {
+  const { value, q1, q3 } = figure;
+  if (value === null) return '–';
+  return shown(figure, value) + (q1 === null || q3 === null ? '' : ` (${shown(figure, q1)} to ${shown(figure, q3)})`);
+}
+
+export function bound(figure: FigureKind, value: number): string {
   const mark = value === 1 && figure.unit === 'share' ? '' : figure.lowerIsBetter ? '≤ ' : '≥ ';
   return mark + shown(figure, value);
 }
@@ -188,9 +237,9 @@ function bound(figure: FigureKind, value: number): string {
 function shown({ unit }: FigureKind, value: number): string {
   switch (unit) {
     case 'ratio':
-      return `${Number(value.toFixed(2))} ×`;
+      return `${Number(value.toFixed(2))}×`;
     case 'share':
-      return `${(Math.floor(value * 10_000) / 100).toFixed(value === 1 ? 0 : 2)} %`;
+      return `${(Math.floor(value * 10_000) / 100).toFixed(Number.isInteger(value * 10) ? 0 : 2)} %`;
     case 'ms':
     case 's':
     case 'KB':

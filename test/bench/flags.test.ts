@@ -4,9 +4,18 @@ import { readFlags } from './flags.ts';
 test('each mode has times of its own, and what is given wins', () => {
   expect(readFlags([])).toMatchObject({ seconds: 5, warmUpSeconds: 2, rounds: 3, only: null });
   expect(readFlags(['--quick'])).toMatchObject({
-    seconds: 3,
-    warmUpSeconds: 0.5,
-    parts: ['peers', 'size', 'ramp', 'regions', 'restart'],
+    seconds: 1.5,
+    rounds: 5,
+    hasDefaultTimes: true,
+    parts: ['peers', 'ramp', 'allocation', 'size', 'regions', 'restart'],
+  });
+  expect(readFlags(['--against', 'previous'])).toMatchObject({
+    only: ['skerry', 'baseline'],
+    workloads: ['set', 'weak-set', 'local-get'],
+  });
+  expect(readFlags(['--quick', '--against', 'old', '--rounds', '9'])).toMatchObject({
+    only: null,
+    hasDefaultTimes: false,
   });
   expect(readFlags(['--full'])).toMatchObject({ seconds: 0.8, warmUpSeconds: 0.4, rounds: 3, minutesMax: 35 });
   expect(readFlags(['--full', '--long'])).toMatchObject({ seconds: 5, warmUpSeconds: 2, minutesMax: null });
@@ -27,7 +36,7 @@ test.each([
   [['--warm-up', 'soon'], /--warm-up takes seconds/],
   [['--seconds', '0'], /--seconds takes a number above 0/],
   [['--quick', '--long'], /go with --full/],
-  [['--part', 'all'], /--part takes peers, size, ramp/],
+  [['--part', 'all'], /--part takes peers, ramp/],
   [['-o', 'xml'], /-o takes json or table/],
   [['--colour'], /colour/],
 ])('refuses %j', (args, problem) => {

@@ -1,16 +1,23 @@
 import { parseArgs } from 'node:util';
 import type { Distribution } from './lib/keys.ts';
-import { quickParts, type QuickPart } from './quick-parts.ts';
+import { quickParts, type QuickPart } from './quick/part.ts';
 import { workloadNames, workloads, type WorkloadName } from './lib/workloads.ts';
 
 export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [--workload set,get,…] [options]
 
-  --quick               measure the main figures in about ten minutes; accepts --only, --rounds and --seconds
-  --part NAMES          with --quick: peers (other systems, and idle CPU), size, ramp, regions, restart; default all
+  --quick               measure the main figures within ten minutes, beside the previous release; accepts --only,
+                        --against, --rounds, --seconds and --ramp-seconds
+  --part NAMES          with --quick: peers (other systems), ramp, allocation, size (and idle CPU), regions, restart;
+                        default all
+  --against DIR         compare this checkout with the built checkout in DIR, or with the last release if DIR is
+                        "previous", in under a minute; defaults to --workload set,weak-set,local-get
+  --experiment allocation
+                        measure the heap allocated per call by the client and all nodes, for --workload (set);
+                        --top N lists the N functions that allocate most; accepts --against
   --full                measure the main figures, the ramp, elections, flame graphs and the load matrix; --seconds
                         (default 0.8) and --warm-up (default 0.4) apply to the matrix
   --minutes N           with --full: skip and list the parts that would finish later; default 35
-  --ramp-seconds N      with --full: duration of each step of the ramp; default 30
+  --ramp-seconds N      duration of each step of the ramp; default 5 with --quick, 30 with --full
   --long                with --full: 5 s per measurement and no time limit; takes hours
   --experiment ramp     offer 2,500, 5,000 and 10,000 sets/s to five nodes, for --seconds (30) each;
                         --only defaults to skerry,etcd
@@ -21,6 +28,7 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         and from the packages, --rounds times
   --experiment secure   measure the overhead of TLS and access rules by alternating between two regions, --rounds times;
                         accepts --in-flight and --value
+  --experiment history  measure the overhead of history by alternating between two regions, --rounds times
   --experiment scaling  measure the throughput of 3, 6 and 12 nodes in the simulator
   --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks
   --only SYSTEMS        systems to measure; default all that are installed
@@ -30,24 +38,50 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --keys N,…            number of keys; default 10000
   --distribution NAMES  uniform, zipf; default uniform
   --nodes N             nodes per cluster; default 3
-  --rounds N            each round measures every system in turn; default 3
-  --seconds N           duration of one measurement; default 5, with --quick 3
-  --warm-up SECONDS     warm-up before each measurement; default 2, with --quick 0.5
+  --partitions N        partitions of a Skerry region; default 1
+  --rounds N            each round measures every system in turn; default 3, with --quick or --against 5
+  --seconds N           duration of one measurement; default 5, with --quick 1.5, with --against 0.7
+  --warm-up SECONDS     warm-up before each measurement; default 2, with --quick 0.2, with --against 0.15
+  --prime SECONDS       warm-up before the first round; default 4, with --quick 9
   --rate N              open loop: send N calls per second, and measure latency from when each call was due
   --connections N       connections of the load generator; default 1
   --data DIR            parent of the servers' data directories; default a temporary directory
   --profile DIR         write a .cpuprofile of every Skerry process and load generator to DIR
   --etcd PATH, --nats-server PATH, --redis-server PATH
                         use this executable instead of the installed one
+  --prototype DIR       also measure the minimal store in DIR; --quick looks in ../shared/perf/ceiling
   --install-peers       install missing systems first (apt-get, as root); Debian's versions are old
   -o json|table         output format; default table
   --list                list the workloads and the installed systems
+
+etcd and NATS are measured through their Go clients. Without Go, their Node clients are used, which flatters Skerry.
 
 Workloads:
 ${workloadNames.map((name) => `  ${name.padEnd(12)} ${workloads[name].summary}`).join('\n')}
 `;
 
+const experiments = ['allocation', 'ramp', 'election', 'flame', 'start', 'secure', 'history', 'scaling'] as const;
+
+const usual = { rounds: 3, seconds: 5, warmUpSeconds: 2, primeSeconds: 4, rampSeconds: 30 };
+export const quickTimes = { rounds: 5, seconds: 1.5, warmUpSeconds: 0.2, primeSeconds: 9, rampSeconds: 5 };
+const defaultTimes = {
+  other: usual,
+  quick: quickTimes,
+  against: { ...usual, rounds: 5, seconds: 0.7, warmUpSeconds: 0.15 },
+  full: { ...usual, seconds: 0.8, warmUpSeconds: 0.4, primeSeconds: 0 },
+  allocation: { ...usual, primeSeconds: 8 },
+  ramp: { ...usual, seconds: 30 },
+  start: { ...usual, seconds: 20 },
+};
+
 export interface Flags {
+  readonly against: string | null;
+  readonly prototype: string | null;
+  readonly partitions: number | null;
+  /** No flag changes the number or length of the measurements. */
+  readonly hasDefaultTimes: boolean;
+  readonly top: number;
+  readonly primeSeconds: number;
   readonly only: readonly string[] | null;
   readonly workloads: readonly WorkloadName[];
   readonly inFlight: readonly number[];
@@ -69,7 +103,7 @@ export interface Flags {
   readonly installPeers: boolean;
   readonly quick: boolean;
   readonly full: boolean;
-  readonly experiment: 'ramp' | 'election' | 'flame' | 'start' | 'secure' | 'scaling' | null;
+  readonly experiment: (typeof experiments)[number] | null;
   readonly long: boolean;
   /** null: no limit. */
   readonly minutesMax: number | null;
@@ -87,15 +121,20 @@ const options = {
   full: { type: 'boolean', default: false },
   long: { type: 'boolean', default: false },
   minutes: { type: 'string' },
-  'ramp-seconds': { type: 'string', default: '30' },
+  'ramp-seconds': { type: 'string' },
   only: { type: 'string' },
-  workload: { type: 'string', default: 'set,get' },
+  against: { type: 'string' },
+  prototype: { type: 'string' },
+  partitions: { type: 'string' },
+  top: { type: 'string' },
+  prime: { type: 'string' },
+  workload: { type: 'string' },
   'in-flight': { type: 'string', default: '256' },
   value: { type: 'string', default: '256' },
   keys: { type: 'string', default: '10000' },
   distribution: { type: 'string', default: 'uniform' },
   nodes: { type: 'string', default: '3' },
-  rounds: { type: 'string', default: '3' },
+  rounds: { type: 'string' },
   seconds: { type: 'string' },
   'warm-up': { type: 'string' },
   part: { type: 'string' },
@@ -120,23 +159,32 @@ const options = {
 export function readFlags(args: readonly string[]): Flags {
   const { values } = parseArgs({ args: [...args], options });
   if (values.output !== 'json' && values.output !== 'table') throw new Error('-o takes json or table');
-  const experiment =
-    values.experiment === undefined
-      ? null
-      : oneOf('--experiment', values.experiment, ['ramp', 'election', 'flame', 'start', 'secure', 'scaling'] as const);
+  const experiment = values.experiment === undefined ? null : oneOf('--experiment', values.experiment, experiments);
   if ((values.long || values.minutes !== undefined) && !values.full)
     throw new Error('--long and --minutes go with --full');
-  const isShort = values.full && !values.long;
+  const mode = modeOf(values, experiment);
+  const times = defaultTimes[mode];
+  const workload = mode === 'allocation' ? 'set' : mode === 'against' ? 'set,weak-set,local-get' : 'set,get';
+  const given = [values.rounds, values.seconds, values['warm-up'], values.prime, values['ramp-seconds']];
   return {
+    against: values.against ?? null,
+    prototype: values.prototype ?? null,
+    partitions: values.partitions === undefined ? null : countOf('--partitions', values.partitions),
+    top: values.top === undefined ? 0 : countOf('--top', values.top),
     experiment,
     long: values.long,
-    minutesMax: values.minutes === undefined ? (isShort ? 35 : null) : countOf('--minutes', values.minutes),
-    rampSeconds: countOf('--ramp-seconds', values['ramp-seconds']),
+    minutesMax: values.minutes === undefined ? (mode === 'full' ? 35 : null) : countOf('--minutes', values.minutes),
+    hasDefaultTimes: given.every((value) => value === undefined),
+    rounds: countOf('--rounds', values.rounds ?? String(times.rounds)),
+    seconds: lengthOf('--seconds', values.seconds ?? String(times.seconds)),
+    warmUpSeconds: secondsOf('--warm-up', values['warm-up'] ?? String(times.warmUpSeconds)),
+    primeSeconds: secondsOf('--prime', values.prime ?? String(times.primeSeconds)),
+    rampSeconds: countOf('--ramp-seconds', values['ramp-seconds'] ?? String(times.rampSeconds)),
     trials: countOf('--trials', values.trials),
     realTrials: secondsOf('--real-trials', values['real-trials']),
     save: values.save ?? null,
-    only: values.only === undefined ? defaultSystems(experiment) : listOf(values.only),
-    workloads: listOf(values.workload).map((name) => oneOf('--workload', name, workloadNames)),
+    only: values.only === undefined ? defaultSystems(values, experiment) : listOf(values.only),
+    workloads: listOf(values.workload ?? workload).map((name) => oneOf('--workload', name, workloadNames)),
     inFlight: listOf(values['in-flight']).map((text) => countOf('--in-flight', text)),
     valueBytes: listOf(values.value).map((text) => countOf('--value', text)),
     keys: listOf(values.keys).map((text) => countOf('--keys', text)),
@@ -144,9 +192,6 @@ export function readFlags(args: readonly string[]): Flags {
       oneOf('--distribution', name, ['uniform', 'zipf'] as const),
     ),
     nodes: countOf('--nodes', values.nodes),
-    rounds: countOf('--rounds', values.rounds),
-    seconds: lengthOf('--seconds', values.seconds ?? (isShort ? '0.8' : defaultSeconds(values))),
-    warmUpSeconds: secondsOf('--warm-up', values['warm-up'] ?? (isShort ? '0.4' : values.quick ? '0.5' : '2')),
     parts:
       values.part === undefined ? quickParts : listOf(values.part).map((name) => oneOf('--part', name, quickParts)),
     rate: values.rate === undefined ? null : countOf('--rate', values.rate),
@@ -165,17 +210,26 @@ export function readFlags(args: readonly string[]): Flags {
   };
 }
 
-/** null: all. */
-function defaultSystems(experiment: Flags['experiment']): readonly string[] | null {
-  if (experiment === 'ramp') return ['skerry', 'etcd'];
-  return experiment === null ? null : ['skerry'];
+interface ModeFlags {
+  readonly quick: boolean;
+  readonly full: boolean;
+  readonly long: boolean;
+  readonly against?: string;
 }
 
-/** The table of figures has less time for each measurement; the ramp is one measurement. */
-function defaultSeconds({ quick, experiment }: { readonly quick: boolean; readonly experiment?: string }): string {
-  if (experiment === 'ramp') return '30';
-  if (experiment === 'start') return '20';
-  return quick ? '3' : '5';
+function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['experiment']): keyof typeof defaultTimes {
+  if (full) return long ? 'other' : 'full';
+  if (experiment === 'allocation' || experiment === 'ramp' || experiment === 'start') return experiment;
+  if (experiment !== null) return 'other';
+  if (quick) return 'quick';
+  return against === undefined ? 'other' : 'against';
+}
+
+/** null: all. */
+function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['experiment']): string[] | null {
+  if (against !== undefined && !quick && !full) return ['skerry', 'baseline'];
+  if (experiment === 'ramp') return ['skerry', 'etcd'];
+  return experiment === null ? null : ['skerry'];
 }
 
 function listOf(text: string): string[] {

@@ -1,18 +1,15 @@
 import type { SystemUnderTest } from './clusters/cluster.ts';
-import { rampRates } from './experiments/ramp.ts';
-import type { Flags } from './flags.ts';
+import { quickTimes, type Flags } from './flags.ts';
 import { fullLoads, type Loads } from './full-loads.ts';
 import { Agenda, type Item } from './lib/agenda.ts';
 import type { Results } from './lib/results.ts';
 import type { WorkloadName } from './lib/workloads.ts';
 import { loadsOf, type Gate } from './matrix.ts';
-import { election, flames, matrix, measureRamps, quick, rampResults, type ModeContext } from './modes.ts';
+import { election, flames, matrix, quick, type ModeContext } from './modes.ts';
 import { isFurtherVersion } from './systems.ts';
 
 const flameWorkloads: readonly WorkloadName[] = ['set', 'get'];
 const flameSeconds = 5;
-/** What waits for the servers to rest may cost: with `--long` as much as by itself. */
-const quietMsMaxShort = 3_000;
 
 interface Part extends Item {
   /** The loads of it, which are items of their own. */
@@ -65,27 +62,12 @@ export async function* full(flags: Flags, context: ModeContext): AsyncGenerator<
 }
 
 function partsOf(flags: Flags, context: ModeContext): Part[] {
-  const { long, rounds, rampSeconds: rampStepSeconds } = flags;
-  const { systems } = context;
-  const figures = {
-    ...flags,
-    parts: ['peers', 'size', 'regions', 'restart'] as const,
-    ...(long ? { seconds: 3, warmUpSeconds: 1.5 } : { seconds: 2, warmUpSeconds: 1 }),
-  };
-  const ramped = systems.filter(({ id }) => id === 'skerry' || id === 'etcd');
   return [
     {
-      name: 'the ramp and the main figures',
-      seconds:
-        ramped.length * (rampRates.length * rampStepSeconds + 40) +
-        rounds * 18 * (figures.seconds + figures.warmUpSeconds + 1) +
-        400,
+      name: 'the main figures',
+      seconds: 360 + 12 * flags.rampSeconds,
       loads: [],
-      run: async function* () {
-        const ramps = await measureRamps({ ...context, systems: ramped }, rampStepSeconds);
-        yield rampResults(ramps, context);
-        yield await quick(figures, context, ramps);
-      },
+      run: () => quick({ ...flags, ...quickTimes, rampSeconds: flags.rampSeconds }, context),
     },
     {
       name: 'elections',
@@ -122,8 +104,7 @@ function loadsPart(
       seconds: countWith(load.workload, systems) * flags.rounds * (flags.seconds + flags.warmUpSeconds + 0.8),
     })),
     run: async function* (gate) {
-      const quiet = flags.long ? {} : { quietMsMax: quietMsMaxShort };
-      yield await matrix({ ...flags, ...loads, ...quiet }, { ...context, systems }, { name, gate });
+      yield await matrix({ ...flags, ...loads }, { ...context, systems }, { name, gate });
     },
   };
 }
@@ -135,6 +116,7 @@ function isMeasured(system: SystemUnderTest, { keys, workloads }: Loads): boolea
 }
 
 function countWith(workload: WorkloadName, systems: readonly SystemUnderTest[]): number {
+  if (workload === 'try-set') return 1;
   const isRare = workload === 'weak-set' || workload === 'add';
   return systems.filter(({ id }) => !isRare || id === 'skerry' || id.startsWith('redis')).length;
 }

@@ -23,6 +23,8 @@ export type Run = WorkloadOptions & { readonly workload: WorkloadName } & (
     | { readonly kind: 'open'; readonly steps: readonly Step[]; readonly drainMs: number }
   );
 
+export type ClosedRun = Extract<Run, { kind: 'closed' }>;
+
 /** An offered load for a while. */
 export interface Step {
   readonly callsPerSecond: number;
@@ -114,7 +116,8 @@ async function run(options: Run): Promise<GeneratorResult[] | null> {
   const usages = options.steps.map(() => new Usage());
   const { drainMs } = options;
   const loads = options.steps.map((step, index) => ({ ...step, drainMs, onEdge: usages[index]?.edge }));
-  const results = await openLoops(withOpenMax(call, openMax), loads);
+  // Non-blocking calls time out by themselves, and a generator that shed load would do the system's job.
+  const results = await openLoops(options.workload === 'try-set' ? call : withOpenMax(call, openMax), loads);
   return results.map((result, index) => ({ ...result, ...(usages[index] as Usage).used }));
 }
 

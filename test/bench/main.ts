@@ -1,16 +1,21 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { readFlags, usage, type Flags } from './flags.ts';
 import { installPeers } from './lib/install-peers.ts';
-import { circumstances, isBusy } from './lib/machine.ts';
+import { circumstances, isBusy, type Circumstances } from './lib/machine.ts';
 import { repositoryRoot } from './lib/programs.ts';
-import { pageOf, rounded, saveResults, subtitleOf } from './lib/results.ts';
+import { descriptionOf, pageOf, rounded, saveResults, subtitleOf } from './lib/results.ts';
 import { workloadNames, workloads } from './lib/workloads.ts';
+import { isCompared } from './quick/comparing.ts';
 import { runMode } from './run-mode.ts';
 import { chosenSystems, installedSystems, type Installed } from './systems.ts';
 
-process.exitCode = await main(process.argv.slice(2));
+// The exit handlers kill the servers and remove their data, also after a signal or when a part was abandoned.
+for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  process.on(signal, () => process.exit(128 + constants.signals[signal]));
+const exitCode = await main(process.argv.slice(2));
+process.stdout.write('', () => process.exit(exitCode));
 
 async function main(args: readonly string[]): Promise<number> {
   let flags: Flags;
@@ -24,41 +29,42 @@ async function main(args: readonly string[]): Promise<number> {
     print(usage);
     return 0;
   }
-  let folder: string | null = null;
+  // Taken before the builds below, which raise the load average.
+  const now = circumstances(args);
   try {
     if (flags.installPeers) installPeers(say);
-    const installed = installedSystems(flags);
+    const installed = await installedSystems(flags, say);
     if (flags.list) {
       list(installed);
       return 0;
     }
-    for (const line of installed.missing) say(line);
+    if (flags.only === null) for (const line of installed.missing) say(line);
     if (flags.profile !== null) mkdirSync(flags.profile, { recursive: true });
-    folder = mkdtempSync(join(resolve(flags.data ?? tmpdir()), 'skerry-bench-'));
-    await measure(args, flags, { installed, folder });
+    const folder = mkdtempSync(join(resolve(flags.data ?? tmpdir()), 'skerry-bench-'));
+    process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+    await measure(now, flags, { installed, folder });
     return 0;
   } catch (error) {
     process.stderr.write(`${(error as Error).message}\n`);
     return 1;
-  } finally {
-    if (folder !== null) rmSync(folder, { recursive: true, force: true });
   }
 }
 
 async function measure(
-  args: readonly string[],
+  now: Circumstances,
   flags: Flags,
   { installed, folder }: { readonly installed: Installed; readonly folder: string },
 ): Promise<void> {
-  const now = circumstances(args);
   if (isBusy(now)) say(`The machine is busy (load average ${now.loadBefore}), so the results will be unreliable.`);
-  const systems = chosenSystems(installed, flags.only);
+  const systems = chosenSystems(installed, flags.only).filter(({ id }) => !flags.quick || isCompared(id));
+  const described = systems.map(descriptionOf);
   const subtitle = subtitleOf(now);
   for await (const results of runMode(flags, { systems, folder, subtitle, say })) {
-    if (flags.json) print(JSON.stringify({ ...now, ...results.data }, rounded));
-    else print(pageOf({ ...results, plots: {} }, now, systems));
-    if (flags.save === null) continue;
-    for (const file of saveResults(flags.save, results, now, systems)) say(`wrote ${file}`);
+    const files = flags.save === null ? [] : saveResults(flags.save, results, now, described);
+    if (results.isPartial === true) continue;
+    if (flags.json) print(JSON.stringify({ ...now, systems: described, ...results.data }, rounded));
+    else print(pageOf({ ...results, plots: {} }, now, described));
+    for (const file of files) say(`wrote ${file}`);
   }
   if (flags.save !== null && resolve(flags.save) === join(repositoryRoot, 'docs', 'benchmarks'))
     say('To update the README from these results, run: npm run generate');

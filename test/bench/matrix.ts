@@ -2,10 +2,11 @@ import type { SystemUnderTest } from './clusters/cluster.ts';
 import type { Flags } from './flags.ts';
 import type { Run } from './generator.ts';
 import { MeasuredSystem } from './lib/measured-system.ts';
-import { interleaved, type Series } from './lib/rounds.ts';
-import { ratioByPairs } from './lib/statistics.ts';
+import { describeCpu, interleaved, type Series } from './lib/rounds.ts';
+import { ratioByPairs, sum } from './lib/statistics.ts';
 import type { SystemDescription } from './lib/results.ts';
 import { textTable } from './lib/table.ts';
+import { warmUp } from './lib/warm-up.ts';
 import { workloads, type WorkloadName } from './lib/workloads.ts';
 
 /** All systems at one load. */
@@ -30,10 +31,7 @@ type MatrixOptions = Pick<
   Flags,
   'workloads' | 'inFlight' | 'valueBytes' | 'keys' | 'distributions' | 'nodes' | 'rounds' | 'seconds'
 > &
-  Pick<Flags, 'warmUpSeconds' | 'rate' | 'connections' | 'profile'> & {
-    readonly folder: string;
-    readonly quietMsMax?: number;
-  };
+  Pick<Flags, 'warmUpSeconds' | 'rate' | 'connections' | 'profile' | 'primeSeconds'> & { readonly folder: string };
 
 /** Every workload at every load; systems are started anew for each number of keys and size of values. */
 export async function measureMatrix(
@@ -53,7 +51,8 @@ export async function measureMatrix(
           running.push(measured);
           await measured.fill(keys, valueBytes);
         }
-        for (const load of loadsOf(options)) {
+        const loads = loadsOf(options);
+        for (const load of loads) {
           const name = `${load.workload}: ${load.inFlight} in flight, ${valueBytes} B, ${keys} keys, ${load.distribution}`;
           if (gate?.begin() === false) {
             leftOut.push(name);
@@ -62,7 +61,11 @@ export async function measureMatrix(
           say(name);
           const run = runOf({ ...load, keys, valueBytes }, options);
           try {
-            const series = await interleaved(running, options.rounds, run, say);
+            // Later loads share most of their code with the first, which is compiled by then.
+            const primeMs = options.primeSeconds * (load === loads[0] ? 1_000 : 400);
+            if (run.kind === 'closed' && primeMs > 0)
+              for (const measured of running) await warmUp(measured, run, primeMs);
+            const series = await interleaved(running, run, { rounds: options.rounds, say });
             results.push({ ...load, valueBytes, keys, nodes: options.nodes, series });
           } catch (error) {
             // In a long run the other loads can be measured all the same.
@@ -111,10 +114,12 @@ export function matrixTable(results: readonly MatrixResult[], systems: readonly 
     'value',
     'keys',
     'system',
-    'calls/s (min to max)',
+    'calls/s (quartiles)',
     'p50 ms',
     'p99 ms',
-    'ratio',
+    'CPU µs per call (client + servers)',
+    'failed',
+    'ratio (quartiles)',
     'durability',
   ];
   const rows = results.flatMap(({ workload, inFlight, valueBytes, keys, distribution, series }) =>
@@ -131,12 +136,14 @@ export function matrixTable(results: readonly MatrixResult[], systems: readonly 
         `${valueBytes} B`,
         `${whole(keys)} ${distribution}`,
         system,
-        `${whole(perSecond.median)} (${whole(perSecond.min)} to ${whole(perSecond.max)})`,
+        `${whole(perSecond.median)} (${whole(perSecond.q1)} to ${whole(perSecond.q3)})`,
         p50Ms.median.toFixed(2),
         p99Ms.median.toFixed(2),
+        describeCpu(rounds),
+        String(sum(rounds.map(({ failed }) => failed))),
         system === series[0]?.system
           ? ''
-          : `${ratio.median.toFixed(2)} (${ratio.min.toFixed(2)} to ${ratio.max.toFixed(2)})`,
+          : `${ratio.median.toFixed(2)} (${ratio.q1.toFixed(2)} to ${ratio.q3.toFixed(2)})`,
         systems.find(({ id }) => id === system)?.durability ?? '',
       ];
     }),

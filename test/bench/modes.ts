@@ -1,17 +1,20 @@
 import type { SystemUnderTest } from './clusters/cluster.ts';
+import { measureAllocations, type Allocation } from './experiments/allocation.ts';
 import { measureElections } from './experiments/election.ts';
 import { measureFlames } from './experiments/flame.ts';
-import { measureRamp, type Ramp } from './experiments/ramp.ts';
+import { measureRamp, withFiveNodes, type Ramp } from './experiments/ramp.ts';
+import { repositoryRoot } from './lib/programs.ts';
+import { historyLine, measureHistory } from './experiments/history.ts';
 import { measureSecure } from './experiments/secure.ts';
 import { measureStarts } from './experiments/start.ts';
 import { figuresOf } from './figures.ts';
 import type { Flags } from './flags.ts';
-import { findProgram } from './lib/programs.ts';
-import type { Results } from './lib/results.ts';
+import type { ClosedRun } from './generator.ts';
+import { descriptionOf, type Results } from './lib/results.ts';
 import type { WorkloadName } from './lib/workloads.ts';
 import { measureMatrix, type Gate } from './matrix.ts';
 import { measureScaling } from './scaling/measure.ts';
-import { measureFigures, rampFindings } from './quick.ts';
+import { measureParts, partNamed } from './quick/quick.ts';
 import * as reports from './reports.ts';
 
 export interface ModeContext {
@@ -23,40 +26,62 @@ export interface ModeContext {
   readonly say: (line: string) => void;
 }
 
-/** The times of `--quick` are chosen so that all of it takes less than twelve minutes on two cores. */
-export async function quick(
-  flags: Flags,
-  { systems, folder, say }: ModeContext,
-  ramps: readonly Ramp[] = [],
-): Promise<Results> {
-  const { parts, rounds, seconds, warmUpSeconds } = flags;
-  const found = await measureFigures({
-    parts,
+/** `--quick` ends within ten minutes of the start of this process. Flags that lengthen the run lift the limit. */
+const quickDeadlineMs = 580_000;
+
+/** Yields the figures after each part, so that an interrupted run has saved what it measured. */
+export async function* quick(flags: Flags, context: ModeContext): AsyncGenerator<Results, void, undefined> {
+  const { systems, subtitle } = context;
+  const { rounds, seconds } = flags;
+  const skerry = systems.find(({ id }) => id === 'skerry');
+  if (skerry === undefined) throw new Error('--quick needs Skerry: add skerry to --only');
+  const options = {
+    ...context,
+    skerry,
     rounds,
-    systems,
-    folder,
-    say,
-    etcdctl: findProgram('etcdctl', null, 'version')?.path ?? null,
     measureMs: seconds * 1_000,
-    warmUpMs: warmUpSeconds * 1_000,
-    rampStepMs: 10_000,
-    idleMs: 10_000,
-  });
-  const own = ramps.find(({ system }) => system === 'skerry');
-  const figures = figuresOf({ ...found.findings, ...(own === undefined ? {} : rampFindings(own)) });
-  const { series, etcdOwnLoad } = found;
-  const data = { figures, etcdOwnLoad, series, ramps: [...found.ramps, ...ramps] };
-  return reports.figuresReport(data);
+    warmUpMs: flags.warmUpSeconds * 1_000,
+    primeMs: flags.primeSeconds * 1_000,
+    stepMs: flags.rampSeconds * 1_000,
+  };
+  const deadlineMs = flags.hasDefaultTimes && flags.quick ? quickDeadlineMs : Infinity;
+  let partsLeft = flags.parts.length;
+  for await (const { findings, series, ramps } of measureParts(flags.parts.map(partNamed), options, deadlineMs)) {
+    // `etcdOwnLoad` is always null, and remains for programs that read the JSON output.
+    const data = { figures: figuresOf(findings), method: { rounds, seconds }, etcdOwnLoad: null, series, ramps };
+    const report = reports.figuresReport({ ...data, systems: systems.map(descriptionOf) }, subtitle);
+    yield { ...report, data, isPartial: --partsLeft > 0 };
+  }
 }
 
 /** `gate`: of a long run, which may leave loads out. */
 export async function matrix(
-  flags: Flags & { readonly quietMsMax?: number },
+  flags: Flags,
   { systems, folder, say }: ModeContext,
   { name, gate = null }: { readonly name: string; readonly gate?: Gate | null },
 ): Promise<Results> {
   const { results, leftOut } = await measureMatrix(systems, { ...flags, folder: `${folder}/${name}` }, { say, gate });
   return reports.loadsReport(name, { results, leftOut }, systems);
+}
+
+export async function allocation(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {
+  const runs = flags.workloads.map((workload): ClosedRun => ({
+    kind: 'closed',
+    workload,
+    inFlight: flags.inFlight[0] as number,
+    keys: flags.keys[0] as number,
+    valueBytes: flags.valueBytes[0] as number,
+    distribution: 'uniform',
+    seed: 1,
+    warmUpMs: flags.primeSeconds * 1_000,
+    measureMs: flags.seconds * 1_000,
+  }));
+  const allocations: Allocation[] = [];
+  for (const system of systems) {
+    say(`Sampling the allocations of ${system.id}…`);
+    allocations.push(...(await measureAllocations(system, { runs, nodes: flags.nodes, folder, top: flags.top })));
+  }
+  return reports.allocationReport(allocations);
 }
 
 export async function flames(
@@ -71,26 +96,31 @@ export async function flames(
 }
 
 /** The steps last 30 s each unless `--seconds` says otherwise. */
-export async function ramp(flags: Flags, context: ModeContext): Promise<Results> {
-  return rampResults(await measureRamps(context, flags.seconds), context);
-}
-
-export async function measureRamps({ systems, folder, say }: ModeContext, stepSeconds: number): Promise<Ramp[]> {
+export async function ramp(flags: Flags, { systems, folder, subtitle, say }: ModeContext): Promise<Results> {
   const ramps: Ramp[] = [];
+  const options = { folder, primeMs: flags.primeSeconds * 1_000 };
   for (const system of systems) {
     say(`Ramp: ${system.label} on five nodes…`);
-    ramps.push(await measureRamp(system, { stepMs: stepSeconds * 1_000, folder }));
+    ramps.push(await withFiveNodes(system, options, (measured) => measureRamp(measured, flags.seconds * 1_000)));
   }
-  return ramps;
-}
-
-export function rampResults(ramps: readonly Ramp[], { subtitle }: ModeContext): Results {
   return reports.rampReport(ramps, subtitle);
 }
 
 export async function start({ nodes, rounds, seconds }: Flags, { folder, say }: ModeContext): Promise<Results> {
   const starts = await measureStarts({ nodes, rounds, seconds, folder, say });
   return reports.startReport(starts);
+}
+
+export async function history(flags: Flags, { folder, say }: ModeContext): Promise<Results> {
+  const cost = await measureHistory(flags, { directory: repositoryRoot, folder, say });
+  return {
+    name: 'history',
+    title: 'Overhead of history',
+    page: historyLine(cost),
+    plots: {},
+    isTimed: true,
+    data: { cost },
+  };
 }
 
 export async function secure(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {

@@ -1,3 +1,4 @@
+import { allocationTables, type Allocation } from './experiments/allocation.ts';
 import type { Elections } from './experiments/election.ts';
 import { electionPlots, electionTable, rampPlots, rampTable } from './experiments/plots.ts';
 import type { Ramp } from './experiments/ramp.ts';
@@ -6,23 +7,63 @@ import { startTable, type Start } from './experiments/start.ts';
 import { figureTable, type Figure } from './figures.ts';
 import type { Measurement } from './lib/measured-system.ts';
 import type { Results, SystemDescription } from './lib/results.ts';
-import { describe } from './lib/rounds.ts';
+import { describe, describeCpu, type Series } from './lib/rounds.ts';
+import { textTable } from './lib/table.ts';
 import { matrixTable, type MatrixResult } from './matrix.ts';
 import { scalingPlot, scalingTable } from './scaling/measure.ts';
 import type { Throughput } from './scaling/throughput.ts';
 
 // These functions turn measured data into a page. They are pure, so `npm run generate` can apply them to saved data.
 
-export function figuresReport(data: { readonly figures: readonly Figure[] }): Results {
+export interface FiguresData {
+  readonly figures: readonly Figure[];
+  readonly method: { readonly rounds: number; readonly seconds: number };
+  readonly series: Readonly<Record<string, readonly Series[]>>;
+  readonly ramps: readonly Ramp[];
+  readonly systems: readonly SystemDescription[];
+}
+
+export function figuresReport(data: FiguresData, subtitle: string): Results {
+  const { figures, series, ramps } = data;
   const page = [
-    'Higher is better where the target has ≥ or is 100 %, and lower is better where it has ≤. A value with a range in parentheses is the',
-    'median of several rounds. Unless a row says otherwise, the load is 256 calls in flight on three nodes, with 10,000',
-    'keys and 256-byte values. etcd, NATS and Redis are measured through their Node clients, which can limit their throughput: the notes',
-    'name the bottleneck of each system.',
-    '',
-    figureTable(data.figures),
+    methodOf(data),
+    'Higher is better where the target has ≥, and lower is better where it has ≤. Quartiles are in parentheses.',
+    figureTable(figures),
+    ...(Object.keys(series).length === 0 ? [] : ['## Rates and CPU time', seriesTable(series)]),
+    ...(ramps.length === 0 ? [] : ['## Load ramp on five nodes', rampTable(ramps)]),
+  ].join('\n\n');
+  const plots = Object.entries(ramps.length === 0 ? {} : rampPlots(ramps, subtitle));
+  const named = Object.fromEntries(plots.map(([name, svg]) => [`figures-${name}`, svg]));
+  return { name: 'figures', title: 'Benchmark results', page, plots: named, isTimed: true, data };
+}
+
+/** The sentences that must accompany the figures wherever they appear. */
+export function methodOf({ method, systems }: Pick<FiguresData, 'method' | 'systems'>): string {
+  const peers = systems.filter(({ id }) => id === 'etcd' || id === 'nats-always');
+  const clients = peers.every(({ client }) => client === 'Go')
+    ? 'etcd and NATS are driven through their Go clients, and Redis through ioredis.'
+    : '**These figures flatter Skerry: etcd and NATS were driven through their Node clients, which limit their throughput.**';
+  return [
+    `All systems share one machine and take turns in windows of ${method.seconds} s. A ratio is the median of ${method.rounds} rounds.`,
+    'Unless stated otherwise, the load is 256 calls in flight on three nodes, with 10,000 keys and 256-byte values.',
+    ...(peers.length === 0 ? [] : [clients]),
   ].join('\n');
-  return { name: 'figures', title: 'Benchmark results', page, plots: {}, isTimed: true, data };
+}
+
+function seriesTable(byLoad: FiguresData['series']): string {
+  const header = ['load', 'system', 'calls/s', 'p50 ms', 'p99 ms', 'CPU µs per call (client + servers)', 'bottleneck'];
+  const rows = Object.entries(byLoad).flatMap(([load, series]) =>
+    series.map(({ system, perSecond, p50Ms, p99Ms, rounds, bottleneck }) => [
+      load.replace(/-(\d+)$/, ', $1 in flight'),
+      system,
+      Math.round(perSecond.median).toLocaleString('en'),
+      p50Ms.median.toFixed(2),
+      p99Ms.median.toFixed(2),
+      describeCpu(rounds),
+      bottleneck,
+    ]),
+  );
+  return textTable(header, rows);
 }
 
 export interface LoadsData {
@@ -36,6 +77,11 @@ export function loadsReport(name: string, data: LoadsData, systems: readonly Sys
     leftOut.length === 0 ? '' : `\n\nSkipped (for lack of time, unless a reason is given): ${leftOut.join('; ')}.`;
   const title = `Loads: ${name.replace('loads-', '').replaceAll('-', ' ')}`;
   return { name, title, page: `${matrixTable(results, systems)}${absent}`, plots: {}, isTimed: true, data };
+}
+
+export function allocationReport(allocations: readonly Allocation[]): Results {
+  const [title, page] = ['Heap allocated per call', allocationTables(allocations)];
+  return { name: 'allocation', title, page, plots: {}, isTimed: false, data: { allocations } };
 }
 
 export function flameReport(workload: string, measurement: Measurement, plots: Results['plots']): Results {

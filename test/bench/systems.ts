@@ -1,11 +1,14 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { checkoutOf, previousRelease, whyNoBuilds } from '../faults/lib/builds.ts';
 import type { SystemUnderTest } from './clusters/cluster.ts';
 import { etcdSystem } from './clusters/etcd.ts';
 import { knowsSyncAlways, natsSystem } from './clusters/nats.ts';
+import { prototypeSystem } from './clusters/prototype.ts';
 import { redisSystem } from './clusters/redis.ts';
 import { skerrySystem } from './clusters/skerry.ts';
 import type { Flags } from './flags.ts';
+import { buildGoGenerator } from './lib/go-generator.ts';
 import { findProgram, findPrograms, repositoryRoot } from './lib/programs.ts';
 
 export interface Installed {
@@ -14,21 +17,43 @@ export interface Installed {
   readonly missing: readonly string[];
 }
 
-/** Skerry, and what else is installed on this machine. */
-export function installedSystems({ etcd: etcdPath, natsServer, redisServer }: Flags): Installed {
-  const own = JSON.parse(readFileSync(join(repositoryRoot, 'package.json'), 'utf8')) as { version: string };
-  const systems = [skerrySystem(own.version)];
+/** This checkout, and the systems on this machine that it can be compared with. */
+export async function installedSystems(flags: Flags, say: (line: string) => void): Promise<Installed> {
+  const { etcd: etcdPath, natsServer, redisServer } = flags;
+  const systems = [skerrySystem('skerry', repositoryRoot, flags.partitions)];
   const missing: string[] = [];
+  const wants = (id: string): boolean => flags.only?.some((chosen) => chosen.startsWith(id)) ?? true;
 
-  const etcds = findPrograms('etcd', etcdPath);
+  if (flags.against !== null) systems.push(await baselineSystem(flags.against, flags.partitions));
+  else if (flags.quick && wants('baseline')) {
+    try {
+      systems.push(await baselineSystem('previous', flags.partitions));
+    } catch (error) {
+      missing.push(`Skipping the previous release: ${(error as Error).message}`);
+    }
+  }
+
+  const prototype = flags.prototype ?? join(repositoryRoot, '..', 'shared', 'perf', 'ceiling');
+  const hasPrototype = existsSync(join(prototype, 'node.mjs'));
+  if (flags.prototype !== null && !hasPrototype) throw new Error(`--prototype ${prototype} contains no node.mjs`);
+  if (hasPrototype && (flags.quick || flags.prototype !== null)) systems.push(prototypeSystem(resolve(prototype)));
+
+  const [etcds, natses] = [findPrograms('etcd', etcdPath), findPrograms('nats-server', natsServer)];
+  const needsGo = (etcds.length > 0 && wants('etcd')) || (natses.length > 0 && wants('nats'));
+  const goGenerator = needsGo ? goGeneratorOrNull(say) : null;
+  const add = (system: SystemUnderTest, index: number): void => {
+    const client = goGenerator === null ? 'Node client' : 'Go client, connected to the leader';
+    const driven = { ...named(system, index), settings: `${system.settings}; ${client}` };
+    systems.push(goGenerator === null ? driven : { ...driven, goGenerator });
+  };
+
   if (etcds.length === 0) missing.push(leftOut('etcd', 'etcd', 'etcd-server'));
-  for (const [index, { path, version }] of etcds.entries()) systems.push(named(etcdSystem(path, version), index));
+  for (const [index, { path, version }] of etcds.entries()) add(etcdSystem(path, version), index);
 
-  const natses = findPrograms('nats-server', natsServer);
   if (natses.length === 0) missing.push(leftOut('NATS KV', 'nats-server', 'nats-server'));
   for (const [index, { path, version }] of natses.entries()) {
-    systems.push(named(natsSystem(path, version, 'default'), index));
-    if (knowsSyncAlways(path)) systems.push(named(natsSystem(path, version, 'always'), index));
+    add(natsSystem(path, version, 'default'), index);
+    if (knowsSyncAlways(path)) add(natsSystem(path, version, 'always'), index);
     else missing.push(`Skipping NATS KV with fsync: nats-server ${version} does not support sync_interval: always`);
   }
 
@@ -36,6 +61,29 @@ export function installedSystems({ etcd: etcdPath, natsServer, redisServer }: Fl
   if (redis === null) missing.push(leftOut('Redis', 'redis-server', 'redis-server'));
   else systems.push(...(['always', 'everysec'] as const).map((sync) => redisSystem(redis.path, redis.version, sync)));
   return { systems, missing };
+}
+
+/** `against` is the directory of a built checkout, or `previous` for the last release, which is built on first use. */
+async function baselineSystem(against: string, partitions: number | null): Promise<SystemUnderTest> {
+  const label = 'Skerry baseline';
+  if (against !== 'previous') return { ...skerrySystem('baseline', resolve(against), partitions), label };
+  const obstacle = whyNoBuilds(previousRelease);
+  if (obstacle !== null) throw new Error(obstacle);
+  // The package.json of 0.2 still says 0.1.0.
+  return {
+    ...skerrySystem('baseline', await checkoutOf(previousRelease), partitions),
+    label,
+    version: previousRelease,
+  };
+}
+
+function goGeneratorOrNull(say: (line: string) => void): string | null {
+  try {
+    return buildGoGenerator();
+  } catch (error) {
+    say(`${(error as Error).message}. etcd and NATS will use their slower Node clients, which flatters Skerry.`);
+    return null;
+  }
 }
 
 /** Of several versions the first has the plain name, by which figures are compared; the others are told apart by theirs. */

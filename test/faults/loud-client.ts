@@ -42,7 +42,7 @@ async function runRow(region: Region, row: string, count: number): Promise<Repor
   const loud = await LoudCaller.prepare({ endpoints, row, count });
   const quiet = await PacedWriter.start(region.nodes, { prefix: 'quiet/', keyCount: 100, perSecond, openMax: 10_000 });
   await pause(warmUpMs);
-  const termBefore = await termOf(region);
+  const termBefore = await region.term();
   let memoryMax = 0;
   const sampling = setInterval(() => {
     memoryMax = Math.max(memoryMax, ...region.running.map(memoryMiB));
@@ -56,7 +56,7 @@ async function runRow(region: Region, row: string, count: number): Promise<Repor
   await pause(afterMs);
   clearInterval(sampling);
   await quiet.stop();
-  const termAfter = await termOf(region);
+  const termAfter = await region.term();
   // From when it was due: what is sent late because nothing was answered is late, too.
   const delays = quiet.done.filter(([, dueMs]) => dueMs >= fromMs).map(([, dueMs, , ackMs]) => ackMs - dueMs);
   const failures = Object.entries(failed).map(([code, times]) => `${times} ended with ${code}`);
@@ -71,10 +71,4 @@ async function runRow(region: Region, row: string, count: number): Promise<Repor
     ],
     violations: quiet.failures.slice(0, 3).map((failure) => `${row}: a set of the other client failed: ${failure}`),
   };
-}
-
-/** The highest of all nodes and partitions. */
-async function termOf(region: Region): Promise<number> {
-  const statuses = await Promise.all(region.running.map((node) => node.status(30_000)));
-  return Math.max(...statuses.flatMap((status) => status?.partitions.map(({ term }) => term) ?? []));
 }

@@ -7,7 +7,7 @@ const usage = `usage: npm run faults -- [NAME…] [--trials N] [--link direct|na
 
 Runs the named fault scenarios, or all of them, on real processes and prints their figures. --link and --seed apply to
 scenarios with several regions. --only selects the variants whose names contain TEXT. --short selects the short variants
-that npm run test:system uses. Exits with 0 if no scenario failed, and with 1 otherwise.
+that CI runs. Exits with 0 if no scenario failed, and with 1 otherwise.
 `;
 
 interface Flags {
@@ -53,7 +53,7 @@ function readFlags(): Flags | string {
       allowPositionals: true,
       options: {
         trials: { type: 'string' },
-        link: { type: 'string', default: 'direct' },
+        link: { type: 'string' },
         seed: { type: 'string' },
         only: { type: 'string' },
         short: { type: 'boolean', default: false },
@@ -67,12 +67,12 @@ function readFlags(): Flags | string {
     if (values.trials !== undefined && !/^[1-9]\d*$/.test(values.trials)) return '--trials takes a number above 0';
     if (values.output !== 'json' && values.output !== 'text') return '-o takes json or text';
     const { link, short } = values;
-    if (link !== 'direct' && link !== 'nats') return '--link takes direct or nats';
+    if (link !== undefined && link !== 'direct' && link !== 'nats') return '--link takes direct or nats';
     if (values.seed !== undefined && !/^\d+$/.test(values.seed)) return '--seed takes a number';
     const seed = values.seed === undefined ? {} : { seed: Number(values.seed) };
     const trials = values.trials === undefined ? null : Number(values.trials);
     const only = values.only === undefined ? {} : { only: values.only };
-    const context = { link, short, ...seed, ...only } as const;
+    const context = { ...(link === undefined ? {} : ({ link } as const)), short, ...seed, ...only };
     const { list, help } = values;
     return { names: positionals, trials, context, json: values.output === 'json', list, help };
   } catch (error) {

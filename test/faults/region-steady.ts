@@ -36,7 +36,7 @@ export const regionSteady: Scenario = {
   },
 };
 
-interface Delays {
+export interface Delays {
   /** From acknowledgement to visibility in each other region. */
   readonly remote: number[];
   /** From call to acknowledgement. */
@@ -52,7 +52,7 @@ async function run(cluster: Cluster, { trials, short = false, say }: ScenarioCon
   const violations: string[] = [];
   for (let trial = 1; trial <= trials; trial++) {
     const from = delays.remote.length;
-    const { problems, perSecond } = await measure(cluster, { ...plan, prefix: `t${trial}/` }, delays);
+    const { problems, perSecond } = await measureDelays(cluster, { ...plan, prefix: `t${trial}/` }, delays);
     const mine = delays.remote.slice(from).toSorted((a, b) => a - b);
     worst.push(mine[Math.floor(mine.length * 0.99)] ?? Number.NaN);
     rates.push(perSecond);
@@ -71,7 +71,7 @@ async function run(cluster: Cluster, { trials, short = false, say }: ScenarioCon
   };
 }
 
-async function measure(
+export async function measureDelays(
   cluster: Cluster,
   plan: typeof shortVariant & { readonly prefix: string },
   delays: Delays,

@@ -8,6 +8,7 @@ import { clockFaults } from './clock-faults.ts';
 import { consoleSize } from './console-size.ts';
 import { corrupt } from './corrupt.ts';
 import { damagedData } from './damaged-data.ts';
+import { datacenterOutage } from './datacenter-outage/scenario.ts';
 import { failingDisks } from './failing-disks.ts';
 import { failoverHungDisk } from './failover-hung-disk.ts';
 import { failoverKill } from './failover-kill.ts';
@@ -22,6 +23,7 @@ import { httpClients } from './http-clients.ts';
 import { httpDescription } from './http-description.ts';
 import { killPoints } from './kill-points.ts';
 import { kills } from './kills.ts';
+import { kubernetes } from './kubernetes.ts';
 import { lostFolders } from './lost-folders.ts';
 import { lostRegion } from './lost-region.ts';
 import { loudClient } from './loud-client.ts';
@@ -33,6 +35,7 @@ import { mixedRegions } from './mixed-regions.ts';
 import { mixedVersions } from './mixed-versions.ts';
 import { minorityWrites } from './minority.ts';
 import { oddClients } from './odd-clients.ts';
+import { overload } from './overload.ts';
 import { partitions } from './partitions.ts';
 import { pauses } from './pauses.ts';
 import { powerCut } from './power-cut.ts';
@@ -53,6 +56,7 @@ import { starved } from './starved.ts';
 import { stayHome } from './stay-home.ts';
 import { twoSurvivors } from './two-survivors.ts';
 import { unsupportedVersion } from './unsupported-version.ts';
+import { upgradeHandles } from './upgrade-handles.ts';
 
 /** Every check that `npm run faults` knows, in the order in which it runs them. A new one is a file of its own and a line here. */
 export const scenarios: readonly Scenario[] = [
@@ -79,6 +83,7 @@ export const scenarios: readonly Scenario[] = [
   corrupt,
   manySockets,
   loudClient,
+  overload,
   httpClients,
   httpDescription,
   kills,
@@ -99,15 +104,18 @@ export const scenarios: readonly Scenario[] = [
   mixedBuilds,
   mixedRegions,
   unsupportedVersion,
+  upgradeHandles,
   migration,
   membership,
   lostFolders,
   brokerFaults,
   lostRegion,
   regionStop,
+  datacenterOutage,
   regionCut,
   regionCatchUp,
   regionSteady,
   regionModel,
   besideReleased,
+  kubernetes,
 ];

@@ -12,20 +12,20 @@ import {
 import { decodeConfigState, decodeEntry, decodeHardState, encodeConfigState } from '../../packages/raft/src/index.ts';
 import { stateKeys } from '../../packages/replica/src/store/keys.ts';
 import { decodePeerFrame } from '../../packages/replica/src/turn/peer-frame.ts';
-import { decodePending, encodePending } from '../../packages/replica/src/state/pending-write.ts';
+import { decodePending, encodePending } from '../../packages/replica/src/state/promotion/pending-write.ts';
 import { MemoryStorage } from '../../packages/replica/src/store/memory-storage.ts';
 import { decodeLinkFrame, partitionOfFrame } from '../../packages/replica/src/regions/link-message.ts';
 import { StagedStore } from '../../packages/replica/src/store/staged-store.ts';
 import { decodeBatch } from '../../packages/replica/src/state/batch.ts';
-import { Digests } from '../../packages/replica/src/state/digests.ts';
-import { decodeChanges } from '../../packages/replica/src/state/feed.ts';
+import { Digests } from '../../packages/replica/src/state/values/digests.ts';
+import { decodeChanges } from '../../packages/replica/src/state/values/feed.ts';
 import { decodeHeader } from '../../packages/replica/src/state/header.ts';
-import { decodeKeyRecord } from '../../packages/replica/src/state/key-record.ts';
-import { Leases } from '../../packages/replica/src/state/leases.ts';
-import { decodeConflict } from '../../packages/replica/src/state/ledger.ts';
-import { Members } from '../../packages/replica/src/state/members.ts';
-import { decodeReceipts } from '../../packages/replica/src/state/receipts.ts';
-import { decodeEntryList, decodeRegionEntry } from '../../packages/replica/src/state/region-entry.ts';
+import { decodeKeyRecord } from '../../packages/replica/src/state/values/key-record.ts';
+import { Leases } from '../../packages/replica/src/state/leases/leases.ts';
+import { decodeConflict } from '../../packages/replica/src/state/values/ledger.ts';
+import { Members } from '../../packages/replica/src/state/cluster/members.ts';
+import { decodeReceipts } from '../../packages/replica/src/state/promotion/receipts.ts';
+import { decodeEntryList, decodeRegionEntry } from '../../packages/replica/src/state/regions/region-entry.ts';
 import { decodeResult } from '../../packages/replica/src/state/result.ts';
 import { Sessions } from '../../packages/replica/src/state/sessions.ts';
 import type { Corpus } from './lib/corpus.ts';
@@ -67,7 +67,7 @@ export function replicaTargets({ peerFrames, linkFrames, entryLists, records }: 
     ofBytes('key record', values, decodeKeyRecord),
     ofBytes('result', stored(/^s\/0000\/[01]\/c\/[^/]+\/[^/]+$/), decodeResult),
     ofBytes('conflict', state('o'), decodeConflict),
-    ofBytes('page of receipts', state('t'), decodeReceipts),
+    ofBytes('page of receipts', stored(/^s\/0000\/[01]\/t\/[^/]+$/), decodeReceipts),
     ofBytes('feed of changes', state('f'), decodeChanges),
     ofBytes('value', values.map(valueBytes), (bytes) => decodeValue(new ByteReader(bytes))),
     ofBytes('operation', operationSamples(regionEntries), (bytes) => decodeOperation(new ByteReader(bytes))),

@@ -13,7 +13,7 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'What belongs to the home region alone, leases and locks, goes on in the region that a client is in.',
     edits: [
       {
-        file: 'packages/client/src/key-calls.ts',
+        file: 'packages/client/src/operations/key-calls.ts',
         find: 'region: region ?? (isOfHome(operation, failover ?? this.#regions.failover) ? this.#regions.home : null),',
         replace:
           "region: region ?? (isOfHome(operation, failover ?? true) && operation.kind === 'changeMembers' ? this.#regions.home : null),",
@@ -26,9 +26,9 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'A client asks the leader straight for a key that it has just written without a quorum at another node.',
     edits: [
       {
-        file: 'packages/client/src/ways.ts',
-        find: 'shortcut === null || this.localWrites.isAny(partition as number, nowMs) ? this.main : shortcut',
-        replace: 'shortcut ?? this.main',
+        file: 'packages/client/src/dispatch/routes.ts',
+        find: 'connection === null || this.localWrites.isAny(partition as number, nowMs) ? this.main : connection',
+        replace: 'connection ?? this.main',
       },
     ],
     bench: clients,
@@ -38,12 +38,12 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'A write without a quorum does not wait until its node has what a leader has answered straight, and gets an older stamp.',
     edits: [
       {
-        file: 'packages/client/src/main-catch-up.ts',
-        find: 'if (!isQuorumless(operation) || !this.#wait(entry, [partition])) return false;',
-        replace: 'if (partition !== null) return false;',
+        file: 'packages/client/src/session/after.ts',
+        find: 'if (shows || isQuorumless(operation))',
+        replace: 'if (shows)',
       },
     ],
-    bench: tests('packages/client/src/order.test.ts'),
+    bench: tests('packages/client/src/dispatch/order.test.ts'),
   },
   {
     name: 'rights-received-twice',

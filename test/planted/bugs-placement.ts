@@ -36,10 +36,10 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'A write that was handed to a holder which is not heard of any more is called notApplied.',
     edits: [
       {
-        file: 'packages/replica/src/placement/elsewhere.ts',
-        find: `one.progress.isSent = true;
-    this.#parts.shares.begin({`,
-        replace: 'this.#parts.shares.begin({',
+        file: 'packages/replica/src/placement/request-forwarder.ts',
+        find: `progress.isSent = true;
+    this.#parts.subRequests.send({`,
+        replace: 'this.#parts.subRequests.send({',
       },
     ],
     bench: placement,
@@ -50,9 +50,9 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/placement/places.ts',
-        find: 'const holder = pending.count === 0 ? null : this.holderOf(id, nobody);',
+        find: 'const holder = pending.count === 0 ? null : this.holderOf(id);',
         replace: `for (const held of [...pending.all()]) if (held.holderCount > 0) pending.release(held.write.op.dot);
-    const holder = pending.count === 0 ? null : this.holderOf(id, nobody);`,
+    const holder = pending.count === 0 ? null : this.holderOf(id);`,
       },
     ],
     bench: placement,
@@ -83,7 +83,7 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/half-copy.ts',
-        find: "new Set('crxzeytagvdw')",
+        find: "new Set('HIJKPcrxzeytagvdw')",
         replace: "new Set('eytagvdw')",
       },
     ],

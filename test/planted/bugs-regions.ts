@@ -1,34 +1,58 @@
-import { returningRegions, simulator, tests, type PlantedBug } from './lib/bug.ts';
+import { returningRegions, simulator, tests, votingRegions, type PlantedBug } from './lib/bug.ts';
 
 const returns = tests('packages/replica/src/scenes/regions/returns.test.ts');
 
 /** Bugs of merging, and of what regions tell each other. */
 export const regionBugs: readonly PlantedBug[] = [
   {
+    name: 'rebuilt-region-counts-at-once',
+    what: 'A rebuilt or restored region counts as a voter before it has been admitted and has caught up.',
+    edits: [
+      {
+        file: 'packages/replica/src/voters/agreement.ts',
+        find: 'return voter?.incarnation === record.incarnation && record.caughtUp >= voter.since;',
+        replace: 'return voter !== undefined;',
+      },
+    ],
+    bench: votingRegions,
+  },
+  {
+    name: 'majority-read-skips-reported-positions',
+    what: 'A majority read is served once enough regions have reported, before their positions are applied.',
+    edits: [
+      {
+        file: 'packages/replica/src/voters/rounds.ts',
+        find: 'if (!covers(applied, wanted)) continue;',
+        replace: 'if (!covers(applied, wanted.slice(0, 0))) continue;',
+      },
+    ],
+    bench: votingRegions,
+  },
+  {
     name: 'region-log-gap-accepted',
     what: 'Entries of another region are applied although some before them are missing.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions.ts',
+        file: 'packages/replica/src/state/regions/regions.ts',
         find: 'if (known < 0 || known >= entries.length || state.region !== region) return [];',
         replace:
           'if (known >= entries.length || state.region !== region) return [];\n    if (known < 0) state.applied = first - 1;',
       },
       {
-        file: 'packages/replica/src/state/regions.ts',
+        file: 'packages/replica/src/state/regions/regions.ts',
         find: 'const fresh = entries.slice(known);',
         replace: 'const fresh = entries.slice(Math.max(0, known));',
       },
     ],
     // Few worlds of the simulator lose one command and commit the next: it takes hundreds to meet one.
-    bench: tests('packages/replica/src/state/remote-entries.test.ts'),
+    bench: tests('packages/replica/src/state/regions/remote-entries.test.ts'),
   },
   {
     name: 'region-position-advanced-before-apply',
     what: 'A region reports what it has received of a log as applied: the others drop what a new leader asks for again.',
     edits: [
       {
-        file: 'packages/replica/src/regions/intake.ts',
+        file: 'packages/replica/src/regions/log-receiver.ts',
         find: '    source.received += readable.length;\n',
         replace:
           '    source.received += readable.length;\n    const position = this.#partition.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
@@ -41,7 +65,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A tombstone goes as soon as its own region has applied the delete.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions.ts',
+        file: 'packages/replica/src/state/regions/regions.ts',
         find: 'Math.min(applied, ...regions.map(({ report }) => report?.positions.get(origin) ?? 0))]',
         replace: 'regions.length < 0 ? 0 : applied]',
       },
@@ -89,7 +113,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'Entries are applied while a state is taken that has them, and has deleted what they write.',
     edits: [
       {
-        file: 'packages/replica/src/regions/intake.ts',
+        file: 'packages/replica/src/regions/log-receiver.ts',
         find: 'if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;',
         replace: '',
       },
@@ -215,7 +239,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A batch of another region that overlaps with what is applied is applied as a whole.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions.ts',
+        file: 'packages/replica/src/state/regions/regions.ts',
         find: 'const fresh = entries.slice(known);',
         replace: 'const fresh = known < 0 ? [] : entries.slice();',
       },

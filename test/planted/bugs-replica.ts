@@ -1,7 +1,31 @@
-import { simulator, type PlantedBug } from './lib/bug.ts';
+import { simulator, tests, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of the state machine, of quorum-less writes, and of what clients are told. */
 export const replicaBugs: readonly PlantedBug[] = [
+  {
+    name: 'idempotency-promoted-twice',
+    what: 'Two nodes accept attempts of one quorum-less HTTP write, and both are promoted.',
+    edits: [
+      {
+        file: 'packages/replica/src/state/commands/promote.ts',
+        find: 'earlier !== null && mayDropRepeated(op)',
+        replace: 'earlier !== null && !mayDropRepeated(op)',
+      },
+    ],
+    bench: tests('packages/replica/src/scenes/idempotency.test.ts'),
+  },
+  {
+    name: 'idempotency-transaction-repeated',
+    what: 'A repeated cross-partition transaction returns the first result, but writes again.',
+    edits: [
+      {
+        file: 'packages/replica/src/state/commands/spanning.ts',
+        find: 'refusal === null && result === own ?',
+        replace: 'refusal === null ?',
+      },
+    ],
+    bench: tests('packages/replica/src/scenes/idempotency.test.ts'),
+  },
   {
     name: 'snapshot-forgets-sessions',
     what: 'A snapshot leaves out the sessions: a retry takes effect again at a leader that had its state by snapshot.',
@@ -76,7 +100,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A promoted write keeps its stamp however far that lies in the future.',
     edits: [
       {
-        file: 'packages/replica/src/state/values.ts',
+        file: 'packages/replica/src/state/values/values.ts',
         find: 'if (stamp.wallMs <= this.#reading.clampMs) return stamp;',
         replace: 'if (stamp.wallMs > 0) return stamp;',
       },
@@ -162,9 +186,9 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A write that loses on its promotion leaves nothing in the conflict ledger.',
     edits: [
       {
-        file: 'packages/replica/src/state/losers.ts',
-        find: 'this.#store.defer(\n      this.#keys.conflict(conflicts.next++),\n      encodeConflict(',
-        replace: 'void [this.#store, this.#keys, conflicts];\n    void Object(\n      encodeConflict(',
+        file: 'packages/replica/src/state/values/losers.ts',
+        find: 'this.#parts.store.defer(\n      this.#parts.keys.conflict(conflicts.next++),\n      encodeConflict(',
+        replace: 'void conflicts;\n    void Object(\n      encodeConflict(',
       },
     ],
     bench: simulator,
@@ -174,7 +198,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A consistent write takes its stamp from the clock of the leader alone.',
     edits: [
       {
-        file: 'packages/replica/src/state/values.ts',
+        file: 'packages/replica/src/state/values/values.ts',
         find: 'const stamp = stampAfter(header.clock, this.#reading.wallMs, this.#reading.replica);',
         replace: 'const stamp = stampAfter(stampZero, this.#reading.wallMs, this.#reading.replica);',
       },
@@ -200,8 +224,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/commands/writes.ts',
-        find: 'if (!sameValue(value, oldValue))\n        return { kind:',
-        replace: 'if (value !== null && !sameValue(value, oldValue) && oldValue === null)\n        return { kind:',
+        find: 'if (!sameValue(registerValue(current), oldValue)) return { kind:',
+        replace: 'if (registerValue(current) !== null && oldValue === null) return { kind:',
       },
     ],
     bench: simulator,
@@ -211,7 +235,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'Keys of a lease go when half of its time is over.',
     edits: [
       {
-        file: 'packages/replica/src/state/leases.ts',
+        file: 'packages/replica/src/state/leases/leases.ts',
         find: 'const expiresMs = clusterMs + ttlMs;',
         replace: 'const expiresMs = clusterMs + Math.floor(ttlMs / 2);',
       },
@@ -255,13 +279,25 @@ export const replicaBugs: readonly PlantedBug[] = [
     bench: simulator,
   },
   {
+    name: 'no-wait-stage',
+    what: 'A node serves every request immediately, whatever its session has seen.',
+    edits: [
+      {
+        file: 'packages/replica/src/requests/router.ts',
+        find: 'this.#waitStage.enter(open, ',
+        replace: 'this.#proceed(open, open.request, ',
+      },
+    ],
+    bench: tests('test/integration/region/session-wait.system.test.ts'),
+  },
+  {
     name: 'local-read-goes-back-after-reconnect',
     what: 'A node answers the local read of a session at once, although the session has seen more elsewhere.',
     edits: [
       {
         file: 'packages/replica/src/offline/causality.ts',
-        find: 'positions.every(({ origin, sequence }) => state.regions.taken(origin) >= sequence) &&',
-        replace: 'positions.length >= 0 || state.applied < 0 ||',
+        find: 'positions.filter(({ origin, sequence }) => state.regions.taken(origin) < sequence),',
+        replace: 'positions.slice(0, 0),',
       },
     ],
     bench: simulator,

@@ -19,7 +19,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A node that restarts has forgotten what it had prepared, and lets others at the keys.',
     edits: [
       {
-        file: 'packages/replica/src/state/spanning.ts',
+        file: 'packages/replica/src/state/transactions/spanning.ts',
         find: "this.#stored('l', preparedLayout)",
         replace: "this.#stored('l', preparedLayout).slice(0, 0)",
       },
@@ -55,7 +55,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'Another region takes the rest of a transaction for there when the first part has come.',
     edits: [
       {
-        file: 'packages/replica/src/state/arrivals.ts',
+        file: 'packages/replica/src/state/regions/arrivals.ts',
         find: 'if (kept !== undefined) return this.#isFirst(kept);',
         replace: 'if (written.key !== name) return true;',
       },

@@ -1,4 +1,6 @@
 import { clientBugs } from './bugs-client.ts';
+import { historyBugs } from './bugs-history.ts';
+import { lockBugs } from './bugs-locks.ts';
 import { mergeBugs } from './bugs-merge.ts';
 import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
@@ -13,8 +15,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...replicaBugs,
   ...regionBugs,
   ...clientBugs,
+  ...lockBugs,
   ...transactionBugs,
   ...placementBugs,
   ...mergeBugs,
+  ...historyBugs,
   ...storageBugs,
 ];

@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -15,6 +15,11 @@ interface Simulator {
   readonly withSplits: unknown;
   /** To one of regions that lose each other and meet again. */
   readonly withReturns: unknown;
+  /** To one in which calls wait for the voting regions. */
+  readonly withVoters: unknown;
+  /** To one that records history. */
+  readonly withHistory: (plan: unknown) => unknown;
+  readonly withThreeRegions: (plan: unknown) => unknown;
   runSeed(
     seed: number,
     options: { readonly adjust?: unknown },
@@ -22,15 +27,25 @@ interface Simulator {
 }
 
 const [index = '', first = '1', count = '1', worlds = 'simulator'] = process.argv.slice(2);
-const { runSeed, withBank, withPlacement, withReturns, withSplits, withUsers } = (await import(
-  pathToFileURL(index).href
-)) as Simulator;
+const {
+  runSeed,
+  withBank,
+  withHistory,
+  withPlacement,
+  withReturns,
+  withSplits,
+  withThreeRegions,
+  withUsers,
+  withVoters,
+} = (await import(pathToFileURL(index).href)) as Simulator;
 const adjust = {
   clients: withUsers,
   bank: withBank,
   placement: withPlacement,
   splits: withSplits,
   returns: withReturns,
+  voters: withVoters,
+  history: (plan: unknown) => withHistory(withThreeRegions(plan)),
 }[worlds];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed++) {
   const { violations } = await runSeed(seed, adjust === undefined ? {} : { adjust });

@@ -1,7 +1,7 @@
 import { buildProgram } from '@skerry/cli';
 import { protocolVersion } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
-import { commandsOf, inertContext as context, parseProblem } from './documents.ts';
+import { commandsOf, inertContext as context, parseProblem, wordsOf } from './documents.ts';
 import { readFiles, readSource } from './source.ts';
 
 const documents = [...['README.md', 'HACKING.md', 'ARCHITECTURE.md'].map(readSource), ...readFiles('docs', ['.md'])];
@@ -41,8 +41,9 @@ describe('the examples in every help text', () => {
     let examples = 0;
     const visit = async (words: readonly string[]): Promise<void> => {
       for (const line of (await helpOf([...words, '--help'])).split('\n')) {
-        const example = /^ {2}skerry (.*?)(?: {2,}.*| [|>] .*)?$/.exec(line)?.[1]?.split(' ');
-        if (example === undefined) continue;
+        const text = /^ {2}skerry (.*?)(?: {2,}.*| [|>] .*)?$/.exec(line)?.[1];
+        if (text === undefined) continue;
+        const example = wordsOf(text);
         examples++;
         const problem = await parseProblem(await buildProgram(context, example[0]), example);
         if (problem !== null) problems.push(`${line.trim()}: ${problem}`);

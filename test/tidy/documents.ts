@@ -43,16 +43,16 @@ export function commandsOf(file: SourceFile, programs: readonly string[]): Docum
     // The blocks of numbered steps are indented.
     if (line.trim().startsWith('```')) inBlock = !inBlock && line.trim() === '```sh';
     else if (inBlock) {
-      const words =
-        line
-          .replace(/\s#.*$/, '')
-          .split(/\||\s(?:\d?>|&)/)[0]
-          ?.trim()
-          .split(/\s+/) ?? [];
+      const words = wordsOf(line.replace(/\s#.*$/, '').split(/\||\s(?:\d?>|&)/)[0] ?? '');
       if (programs.includes(words[0] ?? '')) commands.push({ path: file.path, line: i + 1, words: words.slice(1) });
     }
   }
   return commands;
+}
+
+/** Splits a command line at whitespace outside of double quotes. */
+export function wordsOf(line: string): string[] {
+  return line.match(/(?:"[^"]*"|\S)+/g) ?? [];
 }
 
 /** Why `program` would not take these words; null if it would. Runs nothing. */

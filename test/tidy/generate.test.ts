@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { benchmarkPages, headlineFigures } from '../../infra/generate/benchmarks.ts';
+import { benchmarkPages, headlineFigures, targetLists } from '../../infra/generate/benchmarks.ts';
 import { generate, sectionEnd, sectionOf, sectionStart, type Files, type Page } from '../../infra/generate/page.ts';
 import { figuresOf } from '../bench/figures.ts';
 
@@ -44,10 +44,17 @@ describe('generate', () => {
 });
 
 describe('benchmark text', () => {
-  const savedWith = (loadBefore: number): Files => {
-    const figures = figuresOf({ 'set-vs-etcd': { value: 7, note: 'a note' } });
+  const savedWith = (loadBefore: number, client = 'Go'): Files => {
+    const figures = figuresOf({ 'set-vs-etcd': { value: 7, note: 'a note' }, heap: { value: 900 } });
+    const data = {
+      figures,
+      method: { rounds: 5, seconds: 2 },
+      series: {},
+      ramps: [],
+      systems: [{ id: 'etcd', client }],
+    };
     const run = { command: 'npm run bench -- --quick', commit: 'abc', startedAt: '2026-01-02T03:04:05Z', cores: 2 };
-    return filesOf({ 'docs/benchmarks/figures.json': JSON.stringify({ ...run, loadBefore, systems: [], figures }) });
+    return filesOf({ 'docs/benchmarks/figures.json': JSON.stringify({ ...run, loadBefore, ...data }) });
   };
 
   test('in the README shows the command, and marks figures from a busy machine', () => {
@@ -55,6 +62,18 @@ describe('benchmark text', () => {
     expect(headlineFigures(savedWith(0.1))).toContain('(higher is better): 7× etcd');
     expect(headlineFigures(savedWith(0.1))).not.toContain('A hint');
     expect(headlineFigures(savedWith(3))).toContain('A hint, not a result');
+  });
+
+  test('says that the figures flatter Skerry if etcd was driven through Node', () => {
+    for (const text of [headlineFigures, targetLists]) {
+      expect(text(savedWith(0.1, 'Node'))).toContain('flatter Skerry');
+      expect(text(savedWith(0.1, 'Go'))).not.toContain('flatter');
+    }
+  });
+
+  test('names each missed target with its value', () => {
+    expect(targetLists(savedWith(0.1))).toMatch(/Targets missed:\n\n- node memory.*: 900 MiB; target ≤ 200 MiB\n\n/);
+    expect(headlineFigures(savedWith(0.1))).toContain('misses 1 of');
   });
 
   test('has one page for each saved run', () => {

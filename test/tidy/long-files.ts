@@ -1,2 +1,4 @@
 /** The files that may exceed the line limit, each with the reason why splitting it would make it harder to read. */
-export const longFiles: Readonly<Record<string, string>> = {};
+export const longFiles: Readonly<Record<string, string>> = {
+  'packages/replica/src/replica.ts': 'One class wires the parts of a node together and lists the order of a turn.',
+};

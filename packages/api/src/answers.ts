@@ -1,5 +1,6 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import type { ErrorCode } from './errors.ts';
+import type { HistoryAnswer, HistoryStatusAnswer, RangeAnswer } from './history.ts';
 import type { ValueView } from './value-types.ts';
 
 /**
@@ -35,18 +36,47 @@ export interface KeyAnswer {
   readonly outcome?: Outcome;
   readonly receipt?: string;
   readonly ticket?: string;
-  /** The read's deadline came before the node had applied what the session saw elsewhere (I13). */
+  /** The node had not applied everything that the session has seen (I13). Other responses use the flag in the same way. */
   readonly behind?: true;
+  /** The regions that are known to have the write. It is present only if the request has `regions`. */
+  readonly replicatedTo?: readonly RegionId[];
+  /** Of a local read: how long ago the replica last heard from its leader. Absent if unknown. */
+  readonly stalenessMs?: number;
+}
+
+/** The voting regions, as the responding region knows them. */
+export interface VotersAnswer {
+  readonly kind: 'voters';
+  /** Increases with every change. It is 0 until the first voters are agreed. */
+  readonly version: number;
+  /** A majority is more than half of this list. `counts` is false while an added, rebuilt or restored region catches up. */
+  readonly voters: readonly { readonly region: RegionId; readonly counts: boolean }[];
+  /** True if the responding region's votes for global locks count. */
+  readonly mayVote: boolean;
+  /** Identifies the responding region's data. It changes when the region is rebuilt or restored, and has forgotten its votes. */
+  readonly incarnation: number;
+  /** The longest TTL that a global lock may have, in milliseconds. */
+  readonly lockTtlMsMax: number;
+  /** Why the voters differ from the cluster's regions, or null if they do not. */
+  readonly pending: string | null;
 }
 
 export type Answer =
   | KeyAnswer
+  | VotersAnswer
+  | HistoryAnswer
+  | RangeAnswer
+  | HistoryStatusAnswer
+  | { readonly kind: 'replicated'; readonly replicatedTo: readonly RegionId[]; readonly timeout: boolean }
   | {
       readonly kind: 'list';
       readonly entries: readonly ListEntry[];
       /** Pass as `after` for the next page; null: that was all. */
       readonly next: string | null;
       readonly timeout: boolean;
+      readonly behind?: true;
+      /** As in {@link KeyAnswer}, for the stalest partition. */
+      readonly stalenessMs?: number;
     }
   | {
       readonly kind: 'txn';
@@ -59,6 +89,8 @@ export type Answer =
         readonly version: string | null;
       }[];
       readonly ticket?: string;
+      readonly behind?: true;
+      readonly replicatedTo?: readonly RegionId[];
     }
   | {
       readonly kind: 'lease';
@@ -75,9 +107,15 @@ export type Answer =
       readonly reason?: string;
       readonly version: string | null;
       readonly timeout: boolean;
+      readonly replicatedTo?: readonly RegionId[];
     }
   /** `next`: pass as `before` for what comes after; null: that was all. */
-  | { readonly kind: 'conflicts'; readonly entries: readonly ConflictEntry[]; readonly next: string | null }
+  | {
+      readonly kind: 'conflicts';
+      readonly entries: readonly ConflictEntry[];
+      readonly next: string | null;
+      readonly behind?: true;
+    }
   | { readonly kind: 'regions'; readonly regions: readonly RegionStatus[] }
   | { readonly kind: 'status'; readonly status: NodeStatus }
   | { readonly kind: 'done' }
@@ -92,6 +130,7 @@ export type WatchAnswer = {
   readonly cursor: string;
   /** The cursor was too old (or ''): these events are the current state; keys not among them are gone. `last`: the state ends here. */
   readonly reset?: 'more' | 'last';
+  readonly behind?: true;
 };
 
 export interface WatchEvent {
@@ -174,6 +213,13 @@ export interface RegionStatus {
   }[];
   /** How far that region's clock is ahead of the responding region's, in milliseconds, or null if not measured. */
   readonly clockOffsetMs: number | null;
+  /**
+   * The writes of the responding region that this region has not confirmed, over all partitions, and the age of the oldest in
+   * milliseconds. An outage of the responding region would lose them. Null means unknown. Absent for `self`, and on version 0.2.
+   */
+  readonly unconfirmed?: { readonly writes: number | null; readonly oldestMs: number | null };
+  /** Only for `self`: false while the region has started empty and has not yet caught up with another region. Absent on version 0.2. */
+  readonly synchronized?: boolean;
 }
 
 /** The status that a node reports about itself. */

@@ -52,6 +52,12 @@ const replicaErrors = {
     retry: 'no',
   },
   LEASE_EXISTS: { text: 'A lease with this ID already exists.', httpStatus: 409, definite: true, retry: 'no' },
+  IDEMPOTENCY_KEY_REUSED: {
+    text: 'The idempotency key was already used for a different write.',
+    httpStatus: 422,
+    definite: true,
+    retry: 'no',
+  },
   SESSION_EXPIRED: {
     text: 'The client session has expired. This attempt was not applied, but an earlier attempt may have been.',
     httpStatus: 409,
@@ -77,6 +83,14 @@ const replicaErrors = {
     retry: 'no',
   },
   CURSOR_INVALID: { text: 'The cursor was not issued by this region.', httpStatus: 400, definite: true, retry: 'no' },
+  HISTORY_DISABLED: { text: 'The region does not record history.', httpStatus: 409, definite: true, retry: 'no' },
+  HISTORY_TRIMMED: {
+    text: 'The requested value is older than the history that is kept, or was purged.',
+    httpStatus: 410,
+    definite: true,
+    retry: 'no',
+  },
+  REVISION_UNKNOWN: { text: 'The region has no such revision.', httpStatus: 400, definite: true, retry: 'no' },
   OVERLOADED: {
     text: 'Too many requests are in progress. Retry later.',
     httpStatus: 503,
@@ -135,6 +149,18 @@ const otherErrors = {
     definite: true,
     retry: 'otherNode',
   },
+  TOO_STALE: {
+    text: 'The node has not heard from the leader within maxStalenessMs. Retry later, or at another node.',
+    httpStatus: 503,
+    definite: true,
+    retry: 'later',
+  },
+  NOT_SYNCHRONIZED: {
+    text: 'The region started empty and has not synchronized with another region yet.',
+    httpStatus: 503,
+    definite: true,
+    retry: 'later',
+  },
   WRONG_INCARNATION: {
     text: 'The node has a different data directory than when it joined the region.',
     httpStatus: 503,
@@ -185,6 +211,12 @@ const otherErrors = {
   PRECONDITION_FAILED: {
     text: 'The version of the key does not match the precondition.',
     httpStatus: 412,
+    definite: true,
+    retry: 'no',
+  },
+  PATCH_CONFLICT: {
+    text: 'The JSON Patch does not fit the document: a path does not exist, or a test failed.',
+    httpStatus: 409,
     definite: true,
     retry: 'no',
   },

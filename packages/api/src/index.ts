@@ -10,6 +10,8 @@ export {
 } from './errors.ts';
 export type * from './operations.ts';
 export type * from './answers.ts';
+export * from './history.ts';
+export * from './rollback.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {
   changeFields,
@@ -28,3 +30,5 @@ export { leasesPerRequestMax } from './limits.ts';
 export { acknowledgement, isLargeResult } from './acknowledgement.ts';
 export { parseReceipt, type ReceiptName } from './receipt.ts';
 export { parseTicket, ticketText, type Ticket } from './ticket.ts';
+export { isCursorOfOtherRegion } from './cursor.ts';
+export { tooStale } from './staleness.ts';

@@ -1,4 +1,5 @@
 import type { ClientId, NodeId, RegionId, ReplicaId } from '@skerry/base';
+import type { HistoryOperation, RangeOperation } from './history.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
 /**
@@ -29,7 +30,9 @@ export type ReadOperation =
       readonly keysOnly: boolean;
     }
   /** The newest first. `before`: `next` of an earlier answer, or `PARTITION:NUMBER`, separated by commas: only these partitions, below these. */
-  | { readonly kind: 'conflicts'; readonly prefix: string; readonly limit: number; readonly before?: string };
+  | { readonly kind: 'conflicts'; readonly prefix: string; readonly limit: number; readonly before?: string }
+  | HistoryOperation
+  | RangeOperation;
 
 export type WriteOperation =
   | {
@@ -41,9 +44,17 @@ export type WriteOperation =
       readonly w?: number;
       /** The key goes when this lease ends. Consistent writes only. */
       readonly lease?: string;
+      /** Shown in the key's history, as is that of a delete, swap or transaction. */
+      readonly message?: string;
     }
   /** Deletes a key of any type. */
-  | { readonly kind: 'delete'; readonly key: string; readonly consistent: boolean; readonly w?: number }
+  | {
+      readonly kind: 'delete';
+      readonly key: string;
+      readonly consistent: boolean;
+      readonly w?: number;
+      readonly message?: string;
+    }
   /** A write of any type but the register; WRONG_TYPE if the key is there with another one. */
   | {
       readonly kind: 'update';
@@ -58,13 +69,17 @@ export type WriteOperation =
       readonly newValue: Uint8Array | null;
       readonly oldValue: Uint8Array | null;
       readonly lease?: string;
+      readonly message?: string;
     }
   | {
       readonly kind: 'txn';
       readonly compares: readonly Compare[];
       readonly then: readonly TxnOperation[];
       readonly otherwise: readonly TxnOperation[];
+      readonly message?: string;
     }
+  /** Erases the key's past values from the history of every region. */
+  | { readonly kind: 'purge'; readonly key: string }
   /** `key` fixes the partition: a lease holds keys of one partition. Ids are chosen by the client: 1 to 64 of [A-Za-z0-9._-]. */
   | { readonly kind: 'leaseGrant'; readonly lease: string; readonly ttlMs: number; readonly key: string }
   | { readonly kind: 'leaseKeepAlive'; readonly lease: string; readonly key: string }
@@ -96,6 +111,23 @@ export interface WriteId {
    * `notApplied`; of a retry it cannot know what the first node did with it.
    */
   readonly retry: boolean;
+  /** Only a server sets it, and only once every node of the region supports it. The client protocol has no encoding for it. */
+  readonly idempotency?: Idempotency | undefined;
+}
+
+/** Identifies the attempts of one write whose caller has no session, so that each attempt has another {@link WriteId}. */
+export interface Idempotency {
+  /** A hash of the caller's token, the target key and the caller's idempotency key. */
+  readonly name: string;
+  /** A hash of the request. An attempt with a known name and another fingerprint is rejected. */
+  readonly fingerprint: string;
+  /** How long the region keeps the result, in cluster time. */
+  readonly keepMs: number;
+  /**
+   * What happens if the name is unknown. `write` applies the operation and records its result. The other modes ignore the operation:
+   * `lookup` responds with `refused`, and `mark` records a success.
+   */
+  readonly mode: 'write' | 'lookup' | 'mark';
 }
 
 export interface ClientRequest {
@@ -104,8 +136,28 @@ export interface ClientRequest {
   readonly id?: WriteId;
   /** null: blocking. Otherwise the answer comes after about this long at the latest. */
   readonly timeoutMs: number | null;
-  /** A read waits until the node has applied this; at the deadline it is answered with `behind`. */
-  readonly after?: Causality;
+  /**
+   * What the caller's session has seen (I13). A plain {@link Causality} is the form of 0.1 and 0.2: it applies only to `get` and
+   * `read`, refers to the key's partition, and is awaited until the deadline.
+   */
+  readonly after?: After | Causality;
+  /** How many voting regions a consistent read consults, or must have a consistent write, before the response (I19). */
+  readonly regions?: RegionCount;
+  /** The name of the writer's access token, for the history. Only the server sets it. */
+  readonly author?: string;
+}
+
+/** A number of voting regions. It includes the region that serves the call. */
+export type RegionCount = number | 'majority' | 'all';
+
+/** The node waits until it has applied this. If the wait times out, it serves the request anyway and sets `behind`. */
+export interface After {
+  /** The longest wait; null: until the request's deadline. */
+  readonly waitMs: number | null;
+  /** By initial partition. The node ignores partitions that the request does not involve. */
+  readonly partitions: readonly (Causality & { readonly partition: number })[];
+  /** The node does not wait for anything that an earlier request with this flag has already waited for in vain. */
+  readonly once?: true;
 }
 
 /** What a session has seen of one partition: the logs of regions up to some entry, and quorum-less writes. */
@@ -138,7 +190,16 @@ export type ControlOperation =
     }
   /** Each partition splits in two, as often as it takes to have `count`; other regions follow. Answered when this one has them. */
   | { readonly kind: 'splitPartitions'; readonly count: number }
+  | { readonly kind: 'historyStatus' }
+  /** Turns the region's history on or off, and responds with its status. */
+  | { readonly kind: 'setHistory'; readonly enabled: boolean }
   | { readonly kind: 'regions' }
+  /** Returns the voting regions, as this region's quorum knows them. */
+  | { readonly kind: 'voters' }
+  /** Adds or removes a voter without a majority. I19 and I20 do not hold across this change. */
+  | { readonly kind: 'forceVoters'; readonly region: RegionId; readonly voting: boolean }
+  /** Waits until `regions` regions have everything that this region has committed, including what `after` names. */
+  | { readonly kind: 'replicated' }
   | { readonly kind: 'addRegion'; readonly region: RegionId; readonly urls: readonly string[] }
   /** Nothing is kept for it, and nothing waits for it. If it lives, it comes back by itself. */
   | { readonly kind: 'evictRegion'; readonly region: RegionId };

@@ -17,6 +17,7 @@ import {
   randomShuffle,
   replicaIdMax,
   SeededRandom,
+  equalBytes,
   Slab,
   toHex,
   utf8Decode,
@@ -62,9 +63,22 @@ describe('bytes', () => {
   it('copies into shared memory without touching what is there, whatever the sizes', () => {
     const slab = new Slab();
     const sizes = [0, 1, 2_048, 2_049, 100_000, ...Array.from({ length: 60 }, (_, i) => 700 + i)];
-    const copies = sizes.map((size, i) => new ByteWriter().raw(new Uint8Array(size).fill(i)).finish(slab));
+    const copies = sizes.map((size, i) => slab.copy(new Uint8Array(size).fill(i)));
     for (const [i, size] of sizes.entries()) expect(copies[i]).toEqual(new Uint8Array(size).fill(i));
     expect(new Set(copies.map(({ buffer }) => buffer)).size).toBeLessThan(10);
+  });
+
+  it('writes in place in a slab, also when writers overlap, outgrow their room or are abandoned', () => {
+    const slab = new Slab();
+    const results = Array.from({ length: 300 }, (_, i) => {
+      const size = (i * 7_919) % (i % 10 === 0 ? 70_000 : 900);
+      const writer = new ByteWriter(i % 3 === 0 ? 1 : size + 4, slab).u32(i);
+      if (i % 50 === 1) new ByteWriter(8, slab).u32(0xffff_ffff);
+      if (i % 50 === 2) slab.copy(Uint8Array.of(255));
+      return { i, size, bytes: writer.raw(new Uint8Array(size).fill(i)).finish() };
+    });
+    for (const { i, size, bytes } of results)
+      expect(equalBytes(bytes, new ByteWriter().u32(i).raw(new Uint8Array(size).fill(i)).finish())).toBe(true);
   });
 
   it('steps over a text only if it is the one that is asked for, and all of it is there', () => {
@@ -122,6 +136,19 @@ describe('bytes', () => {
 });
 
 describe('text', () => {
+  it('is written as ASCII exactly when it is ASCII, at any length', () => {
+    const padding = fc.nat(200).map((length) => 'x'.repeat(length));
+    fc.assert(
+      fc.property(padding, fc.constantFrom('', '\x7f', '\x80', 'é', '\ud800', '😀'), padding, (start, middle, end) => {
+        const text = start + middle + end;
+        const writer = new ByteWriter(1).u8(7);
+        const isAscii = middle <= '\x7f';
+        expect(writer.ascii(text)).toBe(isAscii);
+        expect([...writer.finish()]).toEqual([7, ...(isAscii ? utf8Encode(text) : [])]);
+      }),
+    );
+  });
+
   it('counts UTF-8 bytes as the encoder does', () => {
     fc.assert(
       fc.property(wellFormed, (text) => {

@@ -1,5 +1,5 @@
 import { assert } from './assert.ts';
-import { asciiText, utf8Decode, utf8Encode, utf8Length } from './text.ts';
+import { asciiText, utf8Decode, utf8Encode, utf8Length, writeAscii } from './text.ts';
 
 /** Thrown by {@link ByteReader} when bytes do not hold what was asked for. An operating failure: the bytes are bad. */
 export class DecodeError extends Error {
@@ -8,10 +8,17 @@ export class DecodeError extends Error {
 
 export const emptyBytes: Uint8Array<ArrayBuffer> = new Uint8Array(0);
 
-/** Memory to write in, kept for the next writer: making an ArrayBuffer costs more than filling it. */
+/** Memory to write in, from `at` on. It is kept for the next writer, because making an ArrayBuffer costs more than filling it. */
 interface Scratch {
   readonly bytes: Uint8Array<ArrayBuffer>;
-  readonly view: DataView;
+  /** The buffer of `bytes`: its getter costs as much as a view. */
+  readonly buffer: ArrayBuffer;
+  at: number;
+}
+
+function newScratch(size: number): Scratch {
+  const buffer = new ArrayBuffer(size);
+  return { bytes: new Uint8Array(buffer), buffer, at: 0 };
 }
 
 /** Kept by size, from the smallest up: what is needed for a moment many times over, and what a batch needs. */
@@ -30,8 +37,7 @@ function scratchOf(capacityBytes: number): Scratch {
     size = bytes;
     break;
   }
-  const bytes = new Uint8Array(size);
-  return { bytes, view: new DataView(bytes.buffer) };
+  return newScratch(size);
 }
 
 function keepScratch(scratch: Scratch): void {
@@ -43,88 +49,92 @@ const slabBytes = 32 * 1_024;
 const slabRecordBytesMax = 2 * 1_024;
 
 /**
- * Memory that many small records share, since an ArrayBuffer of its own costs more than a small record. All of it stays
- * until the last of them is gone: for records of one kind, which live about as long as each other.
+ * Memory in which records are written in place, so that they are not copied afterwards. Small records share it, and all of it stays
+ * until the last of them is gone: use one slab for records that live about equally long.
  */
 export class Slab {
-  #bytes: Uint8Array<ArrayBuffer> = emptyBytes;
-  /** That of the bytes: to ask them for it costs as much as a view. */
-  #buffer: ArrayBuffer = emptyBytes.buffer;
-  #at = 0;
+  /** Null while a writer has it. */
+  #free: Scratch | null = null;
 
-  /** A copy of `bytes`. Nobody writes over it. */
+  /** A copy of `bytes` that is never overwritten. */
   copy(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-    const { length } = bytes;
-    if (length > slabRecordBytesMax) return new Uint8Array(bytes);
-    if (this.#at + length > this.#bytes.length) {
-      this.#bytes = new Uint8Array(slabBytes);
-      this.#buffer = this.#bytes.buffer;
-      this.#at = 0;
-    }
-    const start = this.#at;
-    this.#at += length;
-    this.#bytes.set(bytes, start);
-    return new Uint8Array(this.#buffer, start, length);
+    return new ByteWriter(bytes.length, this).raw(bytes).finish();
+  }
+
+  /** For {@link ByteWriter}: memory with room for `bytes`. */
+  lend(bytes: number): Scratch {
+    if (bytes > slabRecordBytesMax) return newScratch(bytes);
+    const free = this.#free;
+    this.#free = null;
+    return free !== null && free.at + bytes <= slabBytes ? free : newScratch(slabBytes);
+  }
+
+  /** For {@link ByteWriter}: the memory is in use up to `scratch.at`. */
+  takeBack(scratch: Scratch): void {
+    if (scratch.bytes.length === slabBytes) this.#free ??= scratch;
   }
 }
 
 /** Grows as needed. Integers are big-endian, so that encoded fields sort like their values. */
 export class ByteWriter {
   #scratch: Scratch | null;
+  /** The owner of the scratch memory; null: it belongs to the pool. */
+  #slab: Slab | null;
   #bytes: Uint8Array<ArrayBuffer>;
-  #view: DataView;
-  #length = 0;
+  /** Where the next byte goes. */
+  #end: number;
 
-  constructor(capacityBytes = 256) {
-    this.#scratch = scratchOf(capacityBytes);
+  /** With a `slab`, the result is written in place there, unless it outgrows the room that `capacityBytes` reserves. */
+  constructor(capacityBytes = 256, slab: Slab | null = null) {
+    this.#scratch = slab === null ? scratchOf(capacityBytes) : slab.lend(capacityBytes);
+    this.#slab = slab;
     this.#bytes = this.#scratch.bytes;
-    this.#view = this.#scratch.view;
+    this.#end = this.#scratch.at;
   }
 
   get length(): number {
-    return this.#length;
+    return this.#end - (this.#scratch?.at ?? 0);
   }
 
   u8(value: number): this {
     this.#reserve(1);
-    this.#bytes[this.#length++] = value;
+    this.#bytes[this.#end++] = value;
     return this;
   }
 
   u16(value: number): this {
     this.#reserve(2);
-    this.#view.setUint16(this.#length, value);
-    this.#length += 2;
+    this.#bytes[this.#end++] = value >>> 8;
+    this.#bytes[this.#end++] = value;
     return this;
   }
 
   u32(value: number): this {
     this.#reserve(4);
-    this.#view.setUint32(this.#length, value);
-    this.#length += 4;
+    const bytes = this.#bytes;
+    const at = this.#end;
+    bytes[at] = value >>> 24;
+    bytes[at + 1] = value >>> 16;
+    bytes[at + 2] = value >>> 8;
+    bytes[at + 3] = value;
+    this.#end = at + 4;
     return this;
   }
 
   /** 6 bytes: 0 to 2^48-1. */
   u48(value: number): this {
-    this.#reserve(6);
-    this.#view.setUint16(this.#length, Math.floor(value / 2 ** 32));
-    this.#view.setUint32(this.#length + 2, value >>> 0);
-    this.#length += 6;
-    return this;
+    return this.u16((value / 2 ** 32) | 0).u32(value | 0);
   }
 
   /** LEB128 of a safe non-negative integer: 1 to 8 bytes. */
   varint(value: number): this {
     if (!Number.isSafeInteger(value) || value < 0) assert(false, 'varint takes a safe non-negative integer', { value });
-    this.#reserve(8);
     let rest = value;
     while (rest >= 0x80) {
-      this.#bytes[this.#length++] = (rest % 128) | 0x80;
+      this.u8((rest & 0x7f) | 0x80);
       rest = Math.floor(rest / 128);
     }
-    this.#bytes[this.#length++] = rest;
-    return this;
+    return this.u8(rest);
   }
 
   bool(value: boolean): this {
@@ -134,8 +144,8 @@ export class ByteWriter {
   /** The bytes as they are, without a length. */
   raw(value: Uint8Array): this {
     this.#reserve(value.length);
-    this.#bytes.set(value, this.#length);
-    this.#length += value.length;
+    this.#bytes.set(value, this.#end);
+    this.#end += value.length;
     return this;
   }
 
@@ -148,58 +158,80 @@ export class ByteWriter {
   text(value: string): this {
     // Short ASCII, the usual key or name, is written without a detour through an encoder.
     if (value.length < 64) {
-      this.#reserve(value.length + 1);
-      const start = this.#length;
-      this.#bytes[start] = value.length;
-      let i = 0;
-      for (; i < value.length; i++) {
-        const unit = value.charCodeAt(i);
-        if (unit >= 0x80) break;
-        this.#bytes[start + 1 + i] = unit;
-      }
-      if (i === value.length) {
-        this.#length = start + 1 + i;
-        return this;
-      }
+      if (this.u8(value.length).ascii(value)) return this;
+      this.unwrite(1);
     }
     this.varint(utf8Length(value));
     return this.raw(utf8Encode(value));
   }
 
-  /** What was written, as a copy of its own, or in `slab`. Nothing can be written any more. */
-  finish(slab: Slab | null = null): Uint8Array<ArrayBuffer> {
-    const scratch = this.#scratch;
-    assert(scratch !== null, 'a writer finishes once');
-    const written =
-      slab === null ? this.#bytes.slice(0, this.#length) : slab.copy(this.#bytes.subarray(0, this.#length));
-    this.#scratch = null;
-    this.#bytes = emptyBytes;
-    this.#length = 0;
-    keepScratch(scratch);
+  /** The text without a length, if it is ASCII. False: it is not, and nothing was written. */
+  ascii(value: string): boolean {
+    this.#reserve(value.length);
+    const bytes = this.#bytes;
+    const start = this.#end;
+    if (!writeAscii(value, bytes, start)) return false;
+    this.#end = start + value.length;
+    return true;
+  }
+
+  /** Takes back the last `count` bytes. */
+  unwrite(count: number): this {
+    this.#end -= count;
+    return this;
+  }
+
+  /** What was written, in memory that is never overwritten. Nothing can be written any more. */
+  finish(): Uint8Array<ArrayBuffer> {
+    const end = this.#end;
+    const scratch = this.#close();
+    if (this.#slab === null) {
+      keepScratch(scratch);
+      return scratch.bytes.slice(0, end);
+    }
+    const written = new Uint8Array(scratch.buffer, scratch.at, end - scratch.at);
+    scratch.at = end;
+    this.#slab.takeBack(scratch);
     return written;
   }
 
   /** Writes what was written into `writer`, as {@link raw} or, with its length before it, as {@link bytes} does; and ends like {@link finish}. */
   finishInto(writer: ByteWriter, how: 'raw' | 'bytes'): void {
+    const end = this.#end;
+    const scratch = this.#close();
+    writer[how](scratch.bytes.subarray(scratch.at, end));
+    this.#release(scratch);
+  }
+
+  #close(): Scratch {
     const scratch = this.#scratch;
-    assert(scratch !== null && writer !== this, 'a writer finishes once');
-    writer[how](this.#bytes.subarray(0, this.#length));
+    assert(scratch !== null, 'a writer finishes once');
     this.#scratch = null;
     this.#bytes = emptyBytes;
-    this.#length = 0;
-    keepScratch(scratch);
+    this.#end = 0;
+    return scratch;
+  }
+
+  #release(scratch: Scratch): void {
+    if (this.#slab === null) keepScratch(scratch);
+    else this.#slab.takeBack(scratch);
   }
 
   #reserve(count: number): void {
-    const needed = this.#length + count;
-    if (needed <= this.#bytes.length) return;
-    assert(this.#scratch !== null, 'a finished writer cannot write');
-    const grown = scratchOf(Math.max(needed, this.#bytes.length * 2));
-    grown.bytes.set(this.#bytes.subarray(0, this.#length));
-    keepScratch(this.#scratch);
+    if (this.#end + count > this.#bytes.length) this.#grow(count);
+  }
+
+  #grow(count: number): void {
+    const scratch = this.#scratch;
+    assert(scratch !== null, 'a finished writer cannot write');
+    const { length } = this;
+    const grown = scratchOf(Math.max(length + count, length * 2));
+    grown.bytes.set(this.#bytes.subarray(scratch.at, this.#end));
+    this.#release(scratch);
     this.#scratch = grown;
+    this.#slab = null;
     this.#bytes = grown.bytes;
-    this.#view = grown.view;
+    this.#end = length;
   }
 }
 
@@ -222,6 +254,13 @@ export class ByteReader {
 
   u8(): number {
     return this.#bytes[this.#take(1)] as number;
+  }
+
+  /** Consumes the next byte only if it is `byte`. */
+  skipU8(byte: number): boolean {
+    if (this.#bytes[this.#at] !== byte) return false;
+    this.#at++;
+    return true;
   }
 
   u16(): number {
@@ -273,6 +312,12 @@ export class ByteReader {
   /** A view; copy it before the input is reused. */
   bytes(): Uint8Array {
     return this.raw(this.varint());
+  }
+
+  /** Steps over `count` bytes. */
+  skip(count: number): this {
+    this.#take(count);
+    return this;
   }
 
   text(): string {

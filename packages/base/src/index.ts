@@ -1,4 +1,5 @@
 export { addressLengthMax, isEndpoint, isHttpUrl, isSocketUrl } from './address.ts';
+export { Backoff, backoffMs, type BackoffRange } from './backoff.ts';
 export { assert, assertPresent, InvariantError, unreachable, type AssertDetails } from './assert.ts';
 export {
   clientId,
@@ -42,7 +43,9 @@ export {
 export { Fifo } from './fifo.ts';
 export { crc32, hashText } from './hash.ts';
 export { Latencies, Latency } from './latency.ts';
+export { LinkedList, type Linked } from './linked-list.ts';
 export { NumberTable } from './number-table.ts';
+export { parseQuantity } from './quantity.ts';
 export {
   randomChance,
   randomFloat,

@@ -8,8 +8,8 @@ export class Latency {
   #sumMs = 0;
 
   observe(ms: number): void {
-    const at = boundsMs.findIndex((bound) => ms <= bound);
-    const index = at < 0 ? boundsMs.length : at;
+    let index = 0;
+    while (index < boundsMs.length && ms > (boundsMs[index] as number)) index++;
     this.#counts[index] = (this.#counts[index] as number) + 1;
     this.#sumMs += ms;
   }

@@ -81,6 +81,19 @@ export function asciiText(bytes: Uint8Array, start: number, end: number): string
   return all < 0x80 ? String.fromCharCode(...units) : null;
 }
 
+/** Writes `text` at `start`, where `bytes` must have room for its length. Returns false if it is not ASCII. */
+export function writeAscii(text: string, bytes: Uint8Array, start: number): boolean {
+  // Any other character takes several bytes, so the encoder runs out of room before the end of the text.
+  if (text.length > asciiBytesMax)
+    return encoder.encodeInto(text, bytes.subarray(start, start + text.length)).read === text.length;
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit >= 0x80) return false;
+    bytes[start + i] = unit;
+  }
+  return true;
+}
+
 /** Number of bytes that `text` takes in UTF-8. */
 export function utf8Length(text: string): number {
   let bytes = 0;

@@ -15,10 +15,16 @@ export function complaint(result: Answered): { readonly text: string; readonly c
   }
   if (result.outcome === 'notApplied')
     return { text: 'timeout, not applied: the write had no effect and is safe to retry', code: exitCode.timeout };
+  if (result.timeout && result.replicatedTo !== undefined)
+    return { text: `timeout, applied: ${stillReplicating(result.replicatedTo)}`, code: exitCode.timeout };
   if (result.timeout) return { text: 'timeout', code: exitCode.timeout };
   if (result.outcome === 'refused' || !result.valid)
     return { text: 'refused: the key does not have the expected value', code: exitCode.refused };
   return null;
+}
+
+function stillReplicating(replicatedTo: readonly string[]): string {
+  return `the write is only known to be in ${replicatedTo.join(', ')}, and continues to replicate`;
 }
 
 /** What tells more of a write that is undecided. A quorum-less one has no ticket. */
@@ -73,14 +79,21 @@ function printDone(
 ): ExitCode {
   const failed = complaint(result);
   const { receipt, version } = result;
+  const regions = regionsText(result);
   if (output === 'json') terminal.out(formatJson(json));
-  else if (failed === null && done !== undefined) terminal.out(`${done}\n`);
+  else if (failed === null && done !== undefined) terminal.out(`${done}${regions}\n`);
   else if (failed === null) {
     terminal.out(
-      receipt === undefined ? `applied\tversion ${version ?? '-'}${more}\n` : `accepted\treceipt ${receipt}${more}\n`,
+      receipt === undefined
+        ? `applied\tversion ${version ?? '-'}${more}${regions}\n`
+        : `accepted\treceipt ${receipt}${more}\n`,
     );
   } else terminal.err(`${refused === undefined ? failed.text : `refused: ${refused}`}\n`);
   return failed?.code ?? exitCode.valid;
+}
+
+function regionsText({ replicatedTo }: Pick<Answered, 'replicatedTo'>): string {
+  return replicatedTo === undefined ? '' : `\tregions ${replicatedTo.join(',')}`;
 }
 
 /** Prints the value of a key, bare: text ends in one newline, bytes (`raw`) are left as they are. */
@@ -140,10 +153,12 @@ function jsonResponse({ value, ...rest }: KeyResult): object {
 export function printReceipt(session: Session, result: ReceiptResult): ExitCode {
   const { terminal, output } = session;
   if (output === 'json') terminal.out(formatJson(result));
+  else if (result.timeout && result.replicatedTo !== undefined)
+    terminal.err(`timeout, ${result.state}: ${stillReplicating(result.replicatedTo)}\n`);
   else if (result.timeout) terminal.err(`timeout; still ${result.state}\n`);
   else
     terminal.out(
-      `${result.state}${result.reason === undefined ? '' : `\t${result.reason}`}${result.version === null ? '' : `\tversion ${result.version}`}\n`,
+      `${result.state}${result.reason === undefined ? '' : `\t${result.reason}`}${result.version === null ? '' : `\tversion ${result.version}`}${regionsText(result)}\n`,
     );
   if (result.timeout) return exitCode.timeout;
   return result.state === 'unknown' || result.state === 'rejected' ? exitCode.refused : exitCode.valid;

@@ -25,7 +25,7 @@ const connectGraceMs = 20;
 export const connectDatabase: CliContext['connect'] = async (given, signal, options = {}) => {
   const { node } = options;
   const endpoints = node === undefined ? given : [await socketUrlOf(node, options, signal)];
-  const { home = null, failover = true, onAway = () => {}, timeoutMs = Infinity } = options;
+  const { home = null, failover = true, timeoutMs = Infinity } = options;
   options.onSearch?.();
   const region = home === null ? {} : { region: home };
   const connectTimeoutMs = Math.min(timeoutMs, connectTimeoutMsMax);
@@ -34,9 +34,9 @@ export const connectDatabase: CliContext['connect'] = async (given, signal, opti
   const common = { endpoints, connectTimeoutMs, discover: node === undefined, failover, ...region, ...tls, ...token };
   const open = async (until: AbortSignal): Promise<Database> => {
     const client = await connect({ ...common, signal: until });
-    if (!common.discover || !isTunneled(client, endpoints)) return databaseOf(client, onAway);
+    if (!common.discover || !isTunneled(client, endpoints)) return databaseOf(client, options);
     await client.close();
-    return databaseOf(await connect({ ...common, discover: false, signal: until }), onAway);
+    return databaseOf(await connect({ ...common, discover: false, signal: until }), options);
   };
   if (timeoutMs > connectTimeoutMsMax) return open(signal);
   // One node may answer in time, and its region not.
@@ -85,11 +85,17 @@ function withoutAbsent({ ca, cert, key }: NonNullable<ConnectOptions['tls']>): C
   };
 }
 
-function databaseOf(client: Client, onAway: NonNullable<ConnectOptions['onAway']>): Database {
+function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Database {
   const bytes = { as: 'bytes' as const };
   const noted = <Result extends { readonly region?: string | null | undefined }>(result: Result): Result => {
     const { region } = result;
-    if (typeof region === 'string' && region !== client.home) onAway(region, client.home);
+    if (typeof region === 'string' && region !== client.home)
+      onAway?.(
+        region,
+        client.home,
+        client.knownRegions.map((known) => known.region),
+      );
+    if ('behind' in result && result.behind === true) onBehind?.();
     return result;
   };
   return {
@@ -130,8 +136,17 @@ function databaseOf(client: Client, onAway: NonNullable<ConnectOptions['onAway']
       return withinDeadline(options, async (signal) => keyResult(await client.resolve(ticket, { signal })), undecided);
     },
     conflicts: async (prefix, options) => noted(await client.conflicts(prefix, { ...options, ...bytes })),
+    history: {
+      list: async (key, options) => noted(await client.history(key, { ...options, ...bytes })),
+      diff: async (key, options) => noted(await client.diff(key, { ...options, ...bytes })),
+      rollback: (key, options) => client.rollback(key, { ...options, ...bytes }),
+      purge: (key, options) => client.purge(key, options),
+      status: (options) => client.historyStatus(options),
+      setEnabled: (enabled, options) => client.setHistory(enabled, options),
+    },
     status: (options) => client.status(options),
     region: () => client.connection?.region ?? null,
+    home: () => client.home,
     cluster: () => client.connection?.cluster ?? null,
     endpoint: () => client.connection?.url ?? null,
     members: async () => {
@@ -143,9 +158,11 @@ function databaseOf(client: Client, onAway: NonNullable<ConnectOptions['onAway']
     regions: (options) => client.regions(options),
     addRegion: (region, urls, options) => client.addRegion(region, urls, options),
     evictRegion: (region, options) => client.evictRegion(region, options),
+    votingRegions: (options) => client.voters(options),
+    forceVoters: (region, options) => client.forceVoters(region, options),
+    replicated: async (options) => noted(await client.replicated(options)),
     splitPartitions: (count, options) => client.splitPartitions(count, options),
-    lock: (name, { wait, ...options }) =>
-      wait ? lock(client, name, options) : lock(client, name, { ...options, wait }),
+    lock: (name, options) => lock(client, name, options),
     getLastLog: (server, rawLogs, signal) => getLastLog(client, server, rawLogs, { signal }),
     close: () => client.close(),
   };
@@ -154,7 +171,7 @@ function databaseOf(client: Client, onAway: NonNullable<ConnectOptions['onAway']
 /** A consistent delete looks and deletes in one step, so that what it says of the key was so at that moment. */
 async function deleteKey(client: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
   if (!options.consistent) return keyResult(await client.delete(key, options));
-  const { valid, timeout, outcome, succeeded, ticket, region } = await client.txn(
+  const { valid, timeout, outcome, succeeded, ticket, region, replicatedTo } = await client.txn(
     { if: [{ key, version: null }], else: [{ delete: key }] },
     options,
   );
@@ -166,6 +183,7 @@ async function deleteKey(client: Client, key: string, options: WriteOptions): Pr
     outcome,
     region,
     ...(ticket === undefined ? {} : { ticket }),
+    ...(replicatedTo && { replicatedTo }),
     ...(outcome === 'applied' ? { existed: !succeeded } : {}),
   };
 }
@@ -194,6 +212,10 @@ async function askReceipt(
   options: CallOptions & { waitUntilKnown: boolean },
 ): Promise<ReceiptResult> {
   const receipt = client.receipt(name);
+  if (options.regions !== undefined) {
+    const { reason, timeout = false, ...status } = await receipt.wait(options);
+    return { ...status, timeout, ...(reason === null ? {} : { reason }) };
+  }
   const ask = async (signal: AbortSignal): Promise<ReceiptResult> => {
     const { state, reason, version, region } = await (options.waitUntilKnown
       ? receipt.wait({ signal })

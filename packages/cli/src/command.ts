@@ -1,7 +1,11 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseQuantity } from '@skerry/base';
+import type { RegionCount } from '@skerry/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { NodeAddresses } from './admin.ts';
 import type { Credentials } from './credentials.ts';
 import type { CallOptions, Database } from './database.ts';
+import { CliError, exitCode } from './exit-code.ts';
 import { keyOf } from './key-text.ts';
 import { resolveSettings, type ConnectionFlags } from './settings.ts';
 import type { OutputFormat } from './output.ts';
@@ -18,8 +22,10 @@ export interface ConnectOptions extends Credentials {
   readonly timeoutMs?: number;
   /** Told when the search begins, after what loads the client. */
   readonly onSearch?: () => void;
-  /** Told of each answer that another region gave. */
-  readonly onAway?: (region: string, home: string) => void;
+  /** Called for each response from another region than the home. `known` lists the regions that the client can reach. */
+  readonly onAway?: (region: string, home: string, known: readonly string[]) => void;
+  /** Called for each response that is marked `behind`. */
+  readonly onBehind?: () => void;
 }
 
 /** What the commands work with; one object per run of the program. */
@@ -94,10 +100,25 @@ export function withOutput(command: Command): Command {
 export function withDeadline(command: Command): Command {
   return command
     .option('--no-wait', 'time out after one second instead of waiting indefinitely (blocking=false)')
-    .option('--timeout <ms>', 'time out after this many milliseconds', parseCount);
+    .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 5s', parseDuration);
+}
+
+export function withWaitRegions(command: Command): Command {
+  return command.option(
+    '--wait-regions <count>',
+    'wait for this many voting regions: a number, majority or all',
+    parseRegionCount,
+  );
+}
+
+function parseRegionCount(text: string): RegionCount {
+  if (text === 'majority' || text === 'all') return text;
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('It must be majority, all or a positive integer.');
 }
 
 export interface DeadlineFlags {
+  readonly waitRegions?: RegionCount;
   readonly wait: boolean;
   readonly timeout?: number;
 }
@@ -105,8 +126,9 @@ export interface DeadlineFlags {
 /** Call options for the deadline flags; the user's interrupt aborts the call. */
 export function callOptions(flags: DeadlineFlags, terminal: Terminal): CallOptions {
   const signal = terminal.interrupted;
-  if (flags.timeout !== undefined) return { blocking: false, timeoutMs: flags.timeout, signal };
-  return { blocking: flags.wait, signal };
+  const regions = flags.waitRegions === undefined ? {} : { regions: flags.waitRegions };
+  if (flags.timeout !== undefined) return { blocking: false, timeoutMs: flags.timeout, signal, ...regions };
+  return { blocking: flags.wait, signal, ...regions };
 }
 
 /** What a command that talks to a cluster gets besides its flags and arguments. */
@@ -114,7 +136,11 @@ export interface Session {
   readonly db: Database;
   readonly terminal: Terminal;
   readonly output: OutputFormat;
+  /** The home region that a flag, the environment or the configuration file names. */
+  readonly home: string | null;
 }
+
+const connectAgainMs = 250;
 
 type TimedFlags = ConnectionFlags & Partial<DeadlineFlags>;
 type SessionBody<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
@@ -143,23 +169,76 @@ export function onLongSession<Flags extends ConnectionFlags>(
   );
 }
 
+/** Like {@link onSession}, but keeps trying while no node can be reached, as when the cluster is starting. */
+export function onPatientSession<Flags extends ConnectionFlags>(
+  context: CliContext,
+  command: Command,
+  body: SessionBody<Flags>,
+): Command {
+  return onRun<Flags>(context, command, (flags, args) =>
+    runPatientSession(context, flags, (session, left) => body(session, left, args)),
+  );
+}
+
+/** Like {@link onPatientSession} if `--timeout` limits the wait, and like {@link onSession} otherwise. */
+export function onSessionUntilTimeout<Flags extends TimedFlags>(
+  context: CliContext,
+  command: Command,
+  body: SessionBody<Flags>,
+): Command {
+  return onRun<Flags>(context, command, (flags, args) =>
+    flags.timeout === undefined
+      ? runSession(context, flags, (session) => body(session, flags, args))
+      : runPatientSession(context, flags, (session, left) => body(session, left, args)),
+  );
+}
+
+async function runPatientSession<Flags extends ConnectionFlags>(
+  context: CliContext,
+  flags: Flags,
+  body: (session: Session, left: Flags) => Promise<number>,
+): Promise<number> {
+  const { terminal } = context;
+  const startMs = performance.now();
+  const leftFlags = (): Flags & TimedFlags => ({ ...flags, ...whatIsLeft(flags, performance.now() - startMs) });
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await runSession(context, leftFlags(), (session) => body(session, leftFlags()));
+    } catch (error) {
+      const { code, message } = error as Error & { readonly code?: unknown };
+      if (code !== 'NO_ENDPOINT') throw error;
+      if ((leftFlags().timeout ?? Infinity) <= connectAgainMs)
+        throw new CliError(`timed out while waiting: ${message}`, exitCode.timeout);
+      if (attempt === 0) terminal.err(`Waiting: ${message}\n`);
+      await delay(connectAgainMs, undefined, { signal: terminal.interrupted });
+    }
+  }
+}
+
 async function runSession(
   context: CliContext,
   flags: TimedFlags,
   body: (session: Session, connectMs: number) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
-  const { endpoints, home, failover, output, credentials } = resolveSettings(flags, terminal.env);
+  const { endpoints, dev, home, failover, output, credentials } = resolveSettings(flags, terminal.env);
   context.credentials = credentials;
-  const onAway = warnOnce(terminal);
   let startedMs = performance.now();
   const onSearch = (): void => {
     startedMs = performance.now();
   };
   const bound = flags.timeout === undefined ? {} : { timeoutMs: flags.timeout };
-  const db = await context.connect(endpoints, terminal.interrupted, { home, failover, onAway, onSearch, ...bound });
+  // A dead region cannot announce the others. The home is named, so that it stays the first region in that case.
+  const others = failover ? (dev?.otherEndpoints ?? []) : [];
+  const db = await context.connect([...endpoints, ...others], terminal.interrupted, {
+    home: home ?? (others.length === 0 ? null : (dev?.firstRegion ?? null)),
+    failover,
+    onSearch,
+    ...warnings(terminal),
+    ...bound,
+  });
   try {
-    return await body({ db, terminal, output }, performance.now() - startedMs);
+    return await body({ db, terminal, output, home }, performance.now() - startedMs);
   } finally {
     await db.close();
   }
@@ -170,15 +249,21 @@ function whatIsLeft({ timeout }: TimedFlags, passedMs: number): Partial<Deadline
   return timeout === undefined || passedMs < 10 ? {} : { timeout: Math.max(1, Math.ceil(timeout - passedMs)) };
 }
 
-/** Scripts go by the output and the exit code, which are as valid as at home. Whoever looks must see whose answer it is. */
-function warnOnce(terminal: Terminal): (region: string, home: string) => void {
-  const told = new Set<string>();
-  return (region, home) => {
-    if (told.has(region)) return;
-    told.add(region);
-    terminal.err(
-      `Warning: ${home} is unreachable, so this response comes from ${region} (use --no-failover to wait for ${home})\n`,
-    );
+/** Each warning goes to standard error once, so the output and the exit code that scripts use stay the same. */
+function warnings(terminal: Terminal): Required<Pick<ConnectOptions, 'onAway' | 'onBehind'>> {
+  const printed = new Set<string>();
+  const warn = (text: string): void => {
+    if (!printed.has(text)) terminal.err(`Warning: ${text}\n`);
+    printed.add(text);
+  };
+  return {
+    onAway: (region, home, known) =>
+      warn(
+        known.includes(home)
+          ? `${home} is unreachable, so this response comes from ${region} (use --no-failover to wait for ${home})`
+          : `no region named ${home} is known, so this response comes from ${region} (known regions: ${known.toSorted().join(', ')})`,
+      ),
+    onBehind: () => warn('the node or its region is behind, so this response may lack data; see skerry status'),
   };
 }
 
@@ -190,6 +275,27 @@ export function parseCount(text: string): number {
 /** A whole number from 0. */
 export function parseIndex(text: string): number {
   return parseWhole(text, 0);
+}
+
+/** Milliseconds, from a number or a duration such as `5s`. */
+export function parseDuration(text: string): number {
+  return parsePositive('duration', text);
+}
+
+/** Bytes, from a number or a size such as `1MiB`. */
+export function parseSize(text: string): number {
+  return parsePositive('size', text);
+}
+
+function parsePositive(kind: 'duration' | 'size', text: string): number {
+  let value: number;
+  try {
+    value = parseQuantity(kind, text);
+  } catch (error) {
+    throw new InvalidArgumentError(`It ${(error as Error).message}.`);
+  }
+  if (Number.isSafeInteger(value) && value >= 1) return value;
+  throw new InvalidArgumentError(`It must be an integer of at least 1 ${kind === 'size' ? 'byte' : 'ms'}.`);
 }
 
 function parseWhole(text: string, min: number): number {

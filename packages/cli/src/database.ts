@@ -1,5 +1,15 @@
 import type { NodeId, RegionId } from '@skerry/base';
-import type { Conflict, ConflictPage, Entry, TextEdits, WatchedChange } from '@skerry/client';
+import type {
+  Client,
+  Conflict,
+  ConflictPage,
+  Entry,
+  RegionCount,
+  ReplicatedResponse,
+  TextEdits,
+  Voters,
+  WatchedChange,
+} from '@skerry/client';
 import type {
   Member,
   MemberSpec,
@@ -10,7 +20,7 @@ import type {
   ValueType,
   valueTypes,
 } from '@skerry/protocol';
-import type { Hold } from '@skerry/recipes';
+import type { Hold, Scope, Waiting } from '@skerry/recipes';
 import type { Shown } from './shown.ts';
 
 /**
@@ -36,7 +46,7 @@ export interface Database {
   swap(
     key: string,
     change: { readonly newValue: Uint8Array | null; readonly oldValue: Uint8Array | null },
-    options: CallOptions,
+    options: CallOptions & Pick<WriteOptions, 'message'>,
   ): Promise<KeyResult>;
   /** A value of any type but the register; rejects with WRONG_TYPE. */
   read(key: string, type: TypedValueType, options: ReadOptions): Promise<ViewResult>;
@@ -53,10 +63,12 @@ export interface Database {
     prefix: string,
     options: CallOptions & { readonly limit: number; readonly before?: string },
   ): Promise<ConflictPage<Uint8Array>>;
+  readonly history: HistoryCalls;
   /** What the node that answers says of itself. Not blocking: rejects with TIMEOUT. */
   status(options: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<NodeStatus>;
   /** The region that answers; null: none at the moment. */
   region(): string | null;
+  home(): string;
   /** The name of the cluster; null: nobody has told it. */
   cluster(): string | null;
   /** The address of the connected node; null: none at the moment. */
@@ -76,6 +88,10 @@ export interface Database {
   /** `urls`: where nodes of the region listen for nodes. */
   addRegion(region: RegionId, urls: readonly string[], options: CallOptions): Promise<void>;
   evictRegion(region: RegionId, options: CallOptions): Promise<void>;
+  votingRegions(options: CallOptions): Promise<Voters>;
+  forceVoters(region: RegionId, options: CallOptions & { readonly voting: boolean }): Promise<void>;
+  /** Waits until other regions have everything that this region has committed. */
+  replicated(options: CallOptions): Promise<ReplicatedResponse>;
   splitPartitions(count: number, options: CallOptions): Promise<void>;
   /** Recipe lock; null: `wait` is false and another holder has it. Rejects when `signal` is aborted. */
   lock(name: string, options: LockOptions): Promise<Hold | null>;
@@ -84,9 +100,28 @@ export interface Database {
   close(): Promise<void>;
 }
 
+/** A client method with bytes for values. */
+type InBytes<Call extends (key: string, options: never) => unknown> = (
+  key: string,
+  options: Omit<NonNullable<Parameters<Call>[1]>, 'as'>,
+) => ReturnType<Call>;
+
+declare const client: Client;
+
+/** None of these calls fails over, because revisions belong to one region. */
+export interface HistoryCalls {
+  readonly list: InBytes<typeof client.history<'bytes'>>;
+  readonly diff: InBytes<typeof client.diff<'bytes'>>;
+  readonly rollback: InBytes<typeof client.rollback<'bytes'>>;
+  readonly purge: Client['purge'];
+  readonly status: Client['historyStatus'];
+  readonly setEnabled: Client['setHistory'];
+}
+
 export interface CallOptions {
   readonly blocking: boolean;
   readonly timeoutMs?: number;
+  readonly regions?: RegionCount;
   readonly signal: AbortSignal;
 }
 
@@ -94,12 +129,15 @@ export interface ReadOptions extends CallOptions {
   readonly consistent: boolean;
   /** Local views to merge. */
   readonly r?: number;
+  readonly revision?: number;
 }
 
 export interface WriteOptions extends CallOptions {
   readonly consistent: boolean;
   /** Durable copies wanted before the answer. */
   readonly w?: number;
+  /** For the history. */
+  readonly message?: string;
 }
 
 export interface ListOptions extends CallOptions {
@@ -152,6 +190,7 @@ export interface Answered {
   readonly outcome?: Outcome;
   readonly receipt?: string;
   readonly ticket?: string;
+  readonly replicatedTo?: readonly string[];
   /** Which region answered; null: none did in time. */
   readonly region?: string | null | undefined;
 }
@@ -172,6 +211,9 @@ export interface DeleteResult extends KeyResult {
 }
 
 export interface LockOptions {
+  readonly scope: Scope;
+  readonly holder: string;
+  readonly onWait: (waiting: Waiting) => void;
   readonly wait: boolean;
   readonly ttlMs: number;
   readonly signal: AbortSignal;
@@ -207,6 +249,7 @@ export interface ReceiptResult {
   readonly region?: string | null | undefined;
   readonly state: ReceiptState;
   readonly reason?: string;
+  readonly replicatedTo?: readonly string[];
   readonly version: string | null;
   readonly timeout: boolean;
 }

@@ -46,8 +46,12 @@ const listed: Readonly<Record<string, Listed>> = {
     about: 'inspect and restore writes that were discarded in conflicts',
     load: async () => (await import('./commands/conflicts.ts')).conflictsCommand,
   },
+  history: {
+    about: 'enable, disable and inspect the recording of history; for a key, see kv history',
+    load: async () => (await import('./commands/history.ts')).historyCommand,
+  },
   lock: {
-    about: 'run a command while holding a lock (exclusive within one region)',
+    about: 'run a command while holding a lock (within one region, or with --global across all)',
     load: async () => (await import('./commands/lock.ts')).lockCommand,
   },
   log: {

@@ -6,9 +6,13 @@
  * After a quiet minute V8 lets the heap grow by a tenth or a third only before it collects all of it again, and stays with that
  * under load: four full collections a second, and a third fewer sets. It may always grow to two and a half times what is live
  * (docs/internals/performance.md).
+ *
+ * Little survives a young collection, so helper threads cost more CPU time than they save, and the event loop waits for them when
+ * the cores are busy.
  */
 export const serverFlags: readonly string[] = [
   '--always-sparkplug',
   '--flush-baseline-code',
   '--heap-growing-percent=150',
+  '--no-parallel-scavenge',
 ];

@@ -43,9 +43,13 @@ describe('settings', () => {
       format: 1,
       pid: process.pid,
       control: { url: '', token: '' },
-      regions: [{ name: 'region-1', nodes: [node] }],
+      regions: [
+        { name: 'region-1', nodes: [node] },
+        { name: 'region-2', nodes: [{ ...node, client: 'ws://127.0.0.1:9210' }] },
+      ],
     };
     writeDevState(folder.path, state);
+    expect(resolveSettings({ home: 'region-2' }, { SKERRY_DATA: folder.path }).endpoints).toHaveLength(2);
     expect(resolveSettings({}, { SKERRY_DATA: folder.path }).endpoints).toEqual(['ws://127.0.0.1:9110']);
     // Above every process id that Linux gives.
     writeDevState(folder.path, { ...state, pid: 2 ** 30 });

@@ -21,6 +21,8 @@ export interface Settings {
   readonly home: string | null;
   /** Whether they go on in another region while that one is gone. */
   readonly failover: boolean;
+  /** Set if the endpoints come from a dev cluster: its first region, and the endpoints of its remaining regions. */
+  readonly dev: { readonly firstRegion: string; readonly otherEndpoints: readonly string[] } | null;
   readonly output: OutputFormat;
   readonly credentials: Credentials;
 }
@@ -30,9 +32,9 @@ export const defaultDataDir = '.skerry';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Flag over environment over config file. Without any of these the endpoints are those of the first region of the dev
- * cluster that runs on the data folder. Where none does, this throws: another cluster may listen at the usual port, and
- * what was meant for this one would be written there.
+ * Flag over environment over config file. Without any of these the endpoints are those of the running dev cluster's
+ * first region, and of the home region in case the first is down. Without a dev cluster this throws, because another
+ * cluster may listen on the usual port.
  */
 export function resolveSettings(flags: ConnectionFlags, env: Environment): Settings {
   const file = configOf(flags, env);
@@ -41,10 +43,15 @@ export function resolveSettings(flags: ConnectionFlags, env: Environment): Setti
     splitList(env['SKERRY_ENDPOINTS']) ??
     requireSome('endpoints', file.endpoints);
   const dev = named === undefined ? devState(env) : devStateWith(named, env);
-  const endpoints = named ?? dev?.regions[0]?.nodes.map(({ client }) => client) ?? [];
+  const home = flags.home ?? (env['SKERRY_HOME'] || (file.home ?? null));
+  const regions = dev?.regions.filter(({ name }, index) => index === 0 || name === home) ?? [];
+  const endpoints = named ?? regions.flatMap(({ nodes }) => nodes.map(({ client }) => client));
+  const firstRegion = named === undefined ? dev?.regions[0]?.name : undefined;
+  const otherEndpoints = clientsOf(dev).filter((client) => !endpoints.includes(client));
   return {
     endpoints: endpoints.map(requireEndpoint),
-    home: flags.home ?? (env['SKERRY_HOME'] || (file.home ?? null)),
+    dev: firstRegion === undefined ? null : { firstRegion, otherEndpoints },
+    home,
     failover: flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true,
     output: outputOf(flags, env, file),
     credentials: readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]),
@@ -70,7 +77,7 @@ export function dataDirOf(flag: string | undefined, env: Environment): string {
   return flag ?? (env['SKERRY_DATA'] || defaultDataDir);
 }
 
-type ConfigFile = Partial<Omit<Settings, 'credentials'>> & CredentialSettings;
+type ConfigFile = Partial<Omit<Settings, 'credentials' | 'dev'>> & CredentialSettings;
 
 export function credentialsIn(env: Environment): CredentialSettings {
   return {
@@ -166,8 +173,11 @@ function devState(env: Environment): DevState {
 /** The dev cluster that nodes at these endpoints are of, another region of it say: its certificates are for them, too. */
 function devStateWith(endpoints: readonly string[], env: Environment): DevState | null {
   const dev = readDevState(resolve(dataDirOf(undefined, env)));
-  const clients = dev?.regions.flatMap(({ nodes }) => nodes.map(({ client }) => client)) ?? [];
-  return endpoints.every((endpoint) => clients.includes(endpoint)) ? dev : null;
+  return endpoints.every((endpoint) => clientsOf(dev).includes(endpoint)) ? dev : null;
+}
+
+function clientsOf(dev: DevState | null): string[] {
+  return dev?.regions.flatMap(({ nodes }) => nodes.map(({ client }) => client)) ?? [];
 }
 
 function requireEndpoint(text: string): string {

@@ -24,12 +24,13 @@ export class Alarm {
     const dueMs = atMs <= nowMs ? nowMs : Math.max(atMs, nowMs + graceMs);
     if (this.#timer !== null && this.#timer.dueMs <= dueMs) return;
     this.#timer?.cancel();
-    const cancel = this.#host.setTimer(dueMs - nowMs, () => {
-      this.#timer = null;
-      if (!this.#stopped) this.#run();
-    });
-    this.#timer = { dueMs, cancel };
+    this.#timer = { dueMs, cancel: this.#host.setTimer(dueMs - nowMs, this.#ring) };
   }
+
+  readonly #ring = (): void => {
+    this.#timer = null;
+    if (!this.#stopped) this.#run();
+  };
 
   stop(): void {
     this.#stopped = true;

@@ -1,6 +1,6 @@
 import type { Answer, Outcome } from '@skerry/protocol';
 import { SkerryError } from './errors.ts';
-import type { CallResult } from './call-entry.ts';
+import type { CallResult } from './dispatch/call-entry.ts';
 
 export function signalOf({ signal }: { readonly signal?: AbortSignal }): { readonly signal?: AbortSignal } {
   return signal === undefined ? {} : { signal };
@@ -34,4 +34,13 @@ export function mustBeApplied({ settlement, ticket }: CallResult, what: string):
     definite: outcome === 'notApplied',
     ...(ticket === null ? {} : { ticket }),
   });
+}
+
+/** What a caller did wrong rejects, as everything else does. Not by an async function: the usual call makes one promise. */
+export function promised<T>(make: () => Promise<T>): Promise<T> {
+  try {
+    return make();
+  } catch (error) {
+    return Promise.reject(error as Error);
+  }
 }

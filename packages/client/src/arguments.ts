@@ -71,6 +71,10 @@ const milliseconds: Kind = {
   expected: 'a number of milliseconds, 0 or more',
   test: (value) => typeof value === 'number' && value >= 0,
 };
+const regionCount: Kind = {
+  expected: "a positive integer, 'majority' or 'all'",
+  test: (value) => value === 'majority' || value === 'all' || (Number.isSafeInteger(value) && (value as number) >= 1),
+};
 const form: Kind = { expected: "'text' or 'bytes'", test: (value) => value === 'text' || value === 'bytes' };
 const abortSignal: Kind = {
   expected: 'an AbortSignal',
@@ -101,12 +105,20 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     blocking: yesOrNo,
     keysOnly: yesOrNo,
     all: yesOrNo,
+    dryRun: yesOrNo,
+    atomic: yesOrNo,
+    enabled: yesOrNo,
+    revision: orNull(number),
+    message: orNull(text),
+    ifVersion: textOrNull,
     failover: orNull(yesOrNo),
     timeoutMs: orNull(milliseconds),
     catchUpMs: orNull(milliseconds),
+    maxStalenessMs: orNull(milliseconds),
     ttlMs: number,
     r: orNull(number),
     w: orNull(number),
+    regions: orNull(regionCount),
     limit: number,
     bufferBytesMax: number,
     after: text,
@@ -132,11 +144,19 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
 /** Throws a TypeError for what is of a wrong kind. Names that no call knows are let be, and undefined is absent. */
 export function checkKinds(given: object, what = 'options'): void {
   if (typeof given !== 'object' || given === null) throw wrongKind(what, 'an object', given);
-  for (const name of Object.keys(given)) {
+  for (const name in given) {
     const value: unknown = (given as Record<string, unknown>)[name];
     const kind = value === undefined ? undefined : kinds.get(name);
     if (kind?.test(value) === false) throw wrongKind(name, kind.expected, value);
   }
+}
+
+/** Like {@link checkKinds}, for calls where an ignored option, such as a misspelled `dryRun`, would change what is written. */
+export function checkKnownOptions(given: object, known: readonly string[]): void {
+  checkKinds(given);
+  for (const [name, value] of Object.entries(given))
+    if (value !== undefined && !known.includes(name))
+      throw new TypeError(`${name}: unknown option; expected one of ${known.join(', ')}`);
 }
 
 /** `a number (5)`, `a Blob`, `null`. */

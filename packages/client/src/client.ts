@@ -1,31 +1,29 @@
-import { randomHex } from '@skerry/base';
+import { randomHex, type RegionId } from '@skerry/base';
 import { stampFromText } from '@skerry/crdt';
 import {
   parseReceipt,
   parseTicket,
+  type ClientLimits,
   type ControlOperation,
   type Member,
-  type MemberSpec,
-  type NodeStatus,
   type Operation,
-  type RegionStatus,
 } from '@skerry/protocol';
-import { answerOf, expect, mustBeApplied, signalOf } from './answers.ts';
+import { answerOf, expect, mustBeApplied, promised, signalOf } from './answers.ts';
 import { checkKinds, checkText } from './arguments.ts';
-import { deletePrefix } from './delete-prefix.ts';
-import { DocumentEditor, DocumentOf, type DocumentOptions } from './document.ts';
+import { deletePrefix } from './operations/delete-prefix.ts';
+import { DocumentEditor, DocumentOf, type DocumentOptions } from './crdts/document.ts';
 import { SkerryError } from './errors.ts';
-import type { Host } from './host.ts';
-import { itself, KeyCalls, type ReadOfKey } from './key-calls.ts';
-import { Lease, type LeaseOptions } from './lease.ts';
-import { untilChanged, type MemberChange } from './member-change.ts';
-import { Renewals } from './renewals.ts';
-import type { CallResult } from './call-entry.ts';
-import { Receipt } from './receipt.ts';
-import type { Regions } from './regions.ts';
-import { toTxnResponse, TxnBuilder, txnOperation, type Txn, type TxnResponse } from './txn.ts';
-import { TypedValues } from './typed-values.ts';
-import type { TypedCalls } from './typed.ts';
+import type { Host, Runtime } from './host.ts';
+import { itself, KeyCalls, type CallDefaults, type ReadOfKey } from './operations/key-calls.ts';
+import { requireFresh } from './operations/staleness.ts';
+import { Lease, type LeaseOptions } from './operations/lease.ts';
+import { Renewals } from './operations/renewals.ts';
+import type { CallResult } from './dispatch/call-entry.ts';
+import { Receipt } from './operations/receipt.ts';
+import type { Regions } from './failover/regions.ts';
+import { toTxnResponse, TxnBuilder, txnOperation, type Txn, type TxnResponse } from './operations/txn.ts';
+import { HistoryCalls } from './operations/history-calls.ts';
+import type { TypedCalls } from './crdts/typed.ts';
 import type {
   CallOptions,
   CatchUpOptions,
@@ -41,47 +39,63 @@ import type {
   ListOptions,
   Page,
   ReceiptStatus,
+  ReplicatedResponse,
   Response,
   SetOptions,
   SwapOptions,
+  TxnOptions,
   ValueOf,
   WatchBatch,
   WatchOptions,
 } from './types.ts';
-import { checkKey, checkPrefix, formOf, toBytes, toBytesOrNull, toEntry, toResponse, toShown } from './values.ts';
-import { watchBatches } from './watch.ts';
+import {
+  checkKey,
+  checkPrefix,
+  checkRegion,
+  formOf,
+  toBytes,
+  toBytesOrNull,
+  toEntry,
+  responseIn,
+  toShown,
+} from './values.ts';
+import { watchBatches } from './operations/watch.ts';
 
 const listLimitDefault = 256;
 /** Documents whose editor is remembered. */
 const editorsMax = 1_000;
 
 type FormOf<V extends string | Uint8Array | null> = Extract<V, Uint8Array> extends never ? 'text' : 'bytes';
-type NodeId = NodeStatus['node'];
-type RegionId = RegionStatus['region'];
+
+/** A client whose calls all run in one region. See {@link Client.inRegion}. */
+export type RegionClient = Omit<Client, 'close' | 'setHome' | 'inRegion' | 'knownRegions' | 'members'>;
 
 /**
  * A client of a Skerry cluster, created by `connect()`. Calls can run concurrently, and the client batches those made
  * in the same event-loop iteration. A failed call rejects with a {@link SkerryError}, or with a `TypeError` if an
  * argument has the wrong type.
  */
-export class Client extends TypedValues {
+export class Client extends HistoryCalls {
   readonly #host: Host;
   readonly #regions: Regions;
   readonly #calls: KeyCalls;
   readonly #leases = new Set<Lease>();
   readonly #renewals: Renewals;
   readonly #editors = new Map<string, DocumentEditor>();
+  readonly #regionClients = new Map<RegionId, Client>();
+  readonly #defaults: CallDefaults;
   protected override readonly typed: TypedCalls;
 
-  constructor(host: Host, regions: Regions, seenKeysMax: number) {
+  constructor(host: Host, regions: Regions, defaults: CallDefaults) {
     super();
     this.#host = host;
     this.#regions = regions;
-    this.#calls = new KeyCalls(regions, seenKeysMax);
+    this.#defaults = defaults;
+    this.#calls = new KeyCalls(regions, defaults);
     this.#renewals = new Renewals({
       host,
       partitionCount: () => regions.welcome?.partitionCount ?? 1,
-      ask: (operation, signal, region) => this.#ask(operation, { signal }, region),
+      ask: (operation, signal, region) => this.ask(operation, { signal }, region),
     });
     this.typed = {
       host,
@@ -98,6 +112,7 @@ export class Client extends TypedValues {
         const operation = { kind: 'update' as const, key, change, consistent, ...(w === undefined ? {} : { w }) };
         return this.#calls.call(operation, options, itself);
       },
+      confirm: (options) => this.#calls.confirm(options),
       watch: (key, options) => watchBatches({ regions, host }, key, options, (event) => event),
     };
   }
@@ -108,13 +123,16 @@ export class Client extends TypedValues {
    * not a register.
    */
   get<F extends Form = 'text'>(key: string, options: GetOptions<F> = {}): Promise<Response<ValueOf<F>>> {
-    return promised(() => {
-      const { consistent = true, r, as: form = 'text' as F } = options;
+    try {
+      const { consistent = true, r, as: form = 'text' as F, revision } = options;
       checkKey(key);
+      if (revision != null) return this.getAt(key, { ...options, revision });
       const operation: ReadOfKey =
         r === undefined ? { kind: 'get', key, consistent } : { kind: 'get', key, consistent, r };
-      return this.#calls.read(operation, options, (answer) => toResponse(answer, form));
-    });
+      return this.#calls.read(operation, options, responseIn(form));
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   /**
@@ -129,16 +147,21 @@ export class Client extends TypedValues {
     value: V,
     options: SetOptions = {},
   ): Promise<Response<ValueOf<FormOf<V>>>> {
-    return promised(() => {
+    try {
       const { consistent = true, w, lease } = options;
       const plain = { kind: 'set' as const, key: checkKey(key), value: toBytes(value), consistent };
       const operation =
         w === undefined && lease === undefined
           ? plain
           : { ...plain, ...(w === undefined ? {} : { w }), ...(lease === undefined ? {} : { lease }) };
-      const form = formOf(value) as FormOf<V>;
-      return this.#calls.call(operation, options, (answer) => toResponse(answer, form));
-    });
+      return this.#calls.call(
+        operation,
+        options,
+        responseIn((typeof value === 'string' ? 'text' : 'bytes') as FormOf<V>),
+      );
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   /**
@@ -162,7 +185,7 @@ export class Client extends TypedValues {
       return this.#calls.call(
         { kind: 'swap', key: checkKey(key), ...bytes, ...(lease === undefined ? {} : { lease }) },
         options,
-        (answer) => toResponse(answer, form),
+        responseIn(form),
       );
     });
   }
@@ -174,7 +197,7 @@ export class Client extends TypedValues {
       return this.#calls.call(
         { kind: 'delete', key: checkKey(key), consistent, ...(w === undefined ? {} : { w }) },
         options,
-        (answer) => toResponse(answer, 'text'),
+        responseIn('text'),
       );
     });
   }
@@ -184,7 +207,7 @@ export class Client extends TypedValues {
    * atomic: keys written meanwhile may survive, and an aborted or timed-out call may have deleted some keys.
    */
   deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
-    return deletePrefix({ db: this, nowMs: () => this.#host.nowMs() }, prefix, options);
+    return deletePrefix({ db: this, confirm: this.typed.confirm, nowMs: () => this.#host.nowMs() }, prefix, options);
   }
 
   /** Returns a handle to the Automerge document at `key`. A new document starts as `options.initial`. */
@@ -197,7 +220,7 @@ export class Client extends TypedValues {
     const form = options.as ?? ('text' as F);
     const { consistent = true, after = '', keysOnly = false, limit = listLimitDefault } = options;
     const limitMax = this.#regions.welcome?.limits.listLimitMax ?? limit;
-    const result = await this.#ask(
+    const result = await this.ask(
       {
         kind: 'list',
         prefix: checkPrefix(prefix),
@@ -209,13 +232,15 @@ export class Client extends TypedValues {
       options,
     );
     if (result.settlement.kind === 'expired') return { entries: [], next: null, timeout: true, region: result.region };
-    const { entries, next, timeout } = expect(result.settlement.answer, 'list');
+    const { entries, next, timeout, stalenessMs } = expect(result.settlement.answer, 'list');
+    if (!consistent && !timeout) requireFresh(stalenessMs, options);
     return {
       entries: entries.map((entry) => toEntry(entry, form)),
       next,
       timeout,
       region: result.region,
       ...(result.behind && !timeout ? { behind: true } : {}),
+      ...(stalenessMs !== undefined && { stalenessMs }),
     };
   }
 
@@ -249,8 +274,8 @@ export class Client extends TypedValues {
   /** Starts building an atomic transaction: `db.txn().if(…).then(…).else(…).commit()`. */
   txn(): TxnBuilder;
   /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
-  txn(txn: Txn, options?: CallOptions): Promise<TxnResponse>;
-  txn(txn?: Txn, options: CallOptions = {}): TxnBuilder | Promise<TxnResponse> {
+  txn(txn: Txn, options?: TxnOptions): Promise<TxnResponse>;
+  txn(txn?: Txn, options: TxnOptions = {}): TxnBuilder | Promise<TxnResponse> {
     return txn === undefined ? new TxnBuilder((parts, its) => this.#txn(parts, its)) : this.#txn(txn, options);
   }
 
@@ -259,7 +284,7 @@ export class Client extends TypedValues {
     checkKinds(options, 'options (such as { key })');
     const id = options.id ?? randomHex(this.#host.random, 16);
     const key = checkKey(options.key);
-    const granted = await this.#ask({ kind: 'leaseGrant', lease: id, ttlMs, key }, signalOf(options));
+    const granted = await this.ask({ kind: 'leaseGrant', lease: id, ttlMs, key }, signalOf(options));
     mustBeApplied(granted, 'granting the lease');
     // Another region knows nothing of it.
     const { region, sentMs } = granted;
@@ -273,7 +298,7 @@ export class Client extends TypedValues {
           revoke: async (signal) => {
             this.#leases.delete(lease);
             mustBeApplied(
-              await this.#ask({ kind: 'leaseRevoke', lease: id, key }, { signal }, region),
+              await this.ask({ kind: 'leaseRevoke', lease: id, key }, { signal }, region),
               'revoking the lease',
             );
           },
@@ -294,26 +319,40 @@ export class Client extends TypedValues {
   /** Returns a handle for tracking a quorum-less write, given the `receipt` from its response. */
   receipt(text: string): Receipt {
     checkText(text, 'receipt');
-    return new Receipt(text, async (wait, signal): Promise<ReceiptStatus> => {
-      const result = await this.#ask(
+    return new Receipt(text, async (wait, options): Promise<ReceiptStatus> => {
+      const result = await this.ask(
         { kind: 'receipt', receipt: text, wait },
-        signal === undefined ? {} : { signal },
+        options,
         parseReceipt(text)?.region ?? null,
       );
-      const { state, reason, version } = answerOf(result, 'receipt');
-      return { state, reason: reason ?? null, version, region: result.region };
+      const { state, reason = null, version, replicatedTo, timeout } = answerOf(result, 'receipt');
+      const status = { state, reason, version, region: result.region };
+      return { ...status, ...(replicatedTo && { replicatedTo }), ...(timeout && { timeout }) };
     });
+  }
+
+  /**
+   * Waits until `regions` regions (`'majority'` by default) have everything that this session has written or read,
+   * including its quorum-less writes, and everything else that the responding region has committed so far.
+   */
+  async replicated(options: CallOptions = {}): Promise<ReplicatedResponse> {
+    checkKinds(options);
+    const waiting = { ...options, regions: options.regions ?? 'majority', catchUpMs: Number.POSITIVE_INFINITY };
+    const { settlement, region } = await this.ask({ kind: 'replicated' }, waiting);
+    if (settlement.kind === 'expired') return { valid: false, timeout: true, replicatedTo: [], region };
+    const { replicatedTo, timeout } = expect(settlement.answer, 'replicated');
+    return { valid: !timeout, timeout, replicatedTo, region };
   }
 
   /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
   async resolve(ticket: string, options: { readonly signal?: AbortSignal } = {}): Promise<Response<Uint8Array>> {
     checkText(ticket, 'ticket');
     const parsed = parseTicket(ticket);
-    const result = await this.#ask({ kind: 'resolve', ticket }, options, parsed?.region ?? null);
+    const result = await this.ask({ kind: 'resolve', ticket }, options, parsed?.region ?? null);
     if (result.settlement.kind === 'expired') throw new SkerryError({ code: 'TIMEOUT', ticket });
     const { answer } = result.settlement;
     const outcome = 'outcome' in answer ? answer.outcome : undefined;
-    if (answer.kind === 'key') return toResponse({ ...answer, region: result.region }, 'bytes');
+    if (answer.kind === 'key') return responseIn('bytes')({ ...answer, region: result.region });
     const timeout = 'timeout' in answer && answer.timeout;
     return {
       valid: outcome === 'applied',
@@ -333,7 +372,7 @@ export class Client extends TypedValues {
   ): Promise<ConflictPage<ValueOf<F>>> {
     const form = options.as ?? ('text' as F);
     const { limit = listLimitDefault, before, ...call } = options;
-    const result = await this.#ask(
+    const result = await this.ask(
       { kind: 'conflicts', prefix: checkPrefix(prefix), limit, ...(before === undefined ? {} : { before }) },
       call,
     );
@@ -347,66 +386,7 @@ export class Client extends TypedValues {
       winner: shown(entry.winner),
       winnerStamp: stampFromText(entry.winnerVersion),
     }));
-    return { entries: all, next, region: result.region };
-  }
-
-  /** Returns the status of the connected node. Rejects with `TIMEOUT` if no node responds within `timeoutMs`. */
-  async status(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<NodeStatus> {
-    return answerOf(await this.#ask({ kind: 'status' }, { blocking: false, ...options }), 'status').status;
-  }
-
-  /**
-   * Transfers the leadership of `partition` to the node `to`, or to any other node if `to` is omitted. Without
-   * `partition`, it transfers every partition that both `to` and the connected node host. Without either option, it
-   * transfers every partition that the connected node leads.
-   *
-   * The client does not retry this call. After `CONNECTION_LOST`, the transfer may or may not have happened.
-   */
-  async transferLeadership({
-    partition = null,
-    to = null,
-    ...options
-  }: { readonly partition?: number | null; readonly to?: string | null } & CallOptions = {}): Promise<void> {
-    answerOf(await this.#ask({ kind: 'transferLeadership', partition, to: to as NodeId | null }, options), 'done');
-  }
-
-  /** Adds and removes nodes of the home region. If the connection is lost, the client retries what remains. */
-  async changeMembers({
-    add = [],
-    remove = [],
-    ...options
-  }: { readonly add?: readonly MemberSpec[]; readonly remove?: readonly string[] } & CallOptions): Promise<void> {
-    const ask = async (change: MemberChange): Promise<void> => {
-      answerOf(await this.#ask({ kind: 'changeMembers', ...change }, options), 'done');
-    };
-    await untilChanged({ add, remove: remove as readonly NodeId[] }, ask);
-  }
-
-  /** Returns the state and replication lag of every region, as seen by the connected node. */
-  async regions(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<readonly RegionStatus[]> {
-    return answerOf(await this.#ask({ kind: 'regions' }, { blocking: false, ...options }), 'regions').regions;
-  }
-
-  /**
-   * Adds a region to the cluster. `urls` are the addresses at which this region links to its nodes. The client does not
-   * retry this call. After `CONNECTION_LOST`, the region may or may not have been added.
-   */
-  async addRegion(region: string, urls: readonly string[], options: CallOptions = {}): Promise<void> {
-    answerOf(await this.#ask({ kind: 'addRegion', region: region as RegionId, urls }, options), 'done');
-  }
-
-  /**
-   * Evicts a region, so that the cluster no longer waits for it or retains changes for it. If the region returns, its
-   * unreplicated writes are merged. The client does not retry this call. After `CONNECTION_LOST`, the region may or may
-   * not have been evicted.
-   */
-  async evictRegion(region: string, options: CallOptions = {}): Promise<void> {
-    answerOf(await this.#ask({ kind: 'evictRegion', region: region as RegionId }, options), 'done');
-  }
-
-  /** Doubles the partitions until the home region has `count`, then resolves. Other regions follow automatically. */
-  async splitPartitions(count: number, options: CallOptions = {}): Promise<void> {
-    answerOf(await this.#ask({ kind: 'splitPartitions', count }, options), 'done');
+    return { entries: all, next, region: result.region, ...(result.behind && { behind: true }) };
   }
 
   /** The members of the current region, as last reported by its nodes. */
@@ -435,8 +415,37 @@ export class Client extends TypedValues {
    * The home region: the `region` given to `connect()`, or else the region of the endpoints. Calls go to another region
    * only while it is unreachable. `connection.region` is the region currently in use.
    */
-  get home(): string {
+  override get home(): string {
     return this.#regions.home;
+  }
+
+  /**
+   * Makes `region` the home region, for example after the old one was lost. Calls and watches that wait for the old
+   * home move to the new one, and a write that the old home may have applied ends as `undecided`. Existing leases stay
+   * in their region. Regional locks exclude only clients with the same home, so change it in all of them.
+   */
+  setHome(region: string): void {
+    this.#regions.setHome(checkRegion(region));
+  }
+
+  /**
+   * Returns a client whose calls, watches and leases all run in `region`, and never fail over. It has its own session
+   * and connection, connects on demand, and closes with this client. The defaults given to `connect()` for `regions`
+   * and `failover` do not apply to it.
+   */
+  inRegion(region: string): RegionClient {
+    const id = checkRegion(region);
+    let client = this.#regionClients.get(id);
+    if (client === undefined) {
+      client = new Client(this.#host, this.#regions.pinnedTo(id), { ...this.#defaults, regions: 1 });
+      this.#regionClients.set(id, client);
+    }
+    return client;
+  }
+
+  /** The clock, timers and random numbers of this client, for libraries that build on it. */
+  get runtime(): Runtime {
+    return this.#host;
   }
 
   /** The node that the client is connected to, or null while it is disconnected. */
@@ -455,6 +464,7 @@ export class Client extends TypedValues {
   /** Closes the client. Open calls reject with `CLOSED`. Leases are no longer renewed, and expire after their TTL. */
   close(): Promise<void> {
     for (const lease of this.#leases) lease.stop();
+    for (const client of this.#regionClients.values()) void client.close();
     this.#regions.close();
     return Promise.resolve();
   }
@@ -469,26 +479,21 @@ export class Client extends TypedValues {
   }
 
   async #txn(txn: Txn, options: CallOptions): Promise<TxnResponse> {
-    const result = await this.#ask(txnOperation(txn), options);
+    const result = await this.ask(txnOperation(txn), options);
     const response = toTxnResponse(result);
     if (response.outcome === 'applied') for (const { key, version } of response.results) this.#calls.saw(key, version);
     return response;
   }
 
-  #ask(
+  protected override get limits(): ClientLimits | null {
+    return this.#regions.welcome?.limits ?? null;
+  }
+
+  protected override ask(
     operation: Operation | ControlOperation,
     options: CallOptions & CatchUpOptions,
     region: RegionId | null = null,
   ): Promise<CallResult> {
     return this.#calls.ask(operation, options, region);
-  }
-}
-
-/** What a caller did wrong rejects, as everything else does. Not by an async function: the usual call makes one promise. */
-function promised<T>(make: () => Promise<T>): Promise<T> {
-  try {
-    return make();
-  } catch (error) {
-    return Promise.reject(error as Error);
   }
 }

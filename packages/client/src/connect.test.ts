@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { endpointUrl } from './directory.ts';
+import { endpointUrl } from './connection/directory.ts';
 import { connectWith } from './connect.ts';
 import { errorAnswer, FakeCluster, keyAnswer, track } from './testing/fake-cluster.ts';
 
@@ -215,7 +215,7 @@ describe('a connection', () => {
     cluster.frames.length = 0;
     for (let i = 0; i < 300; i++) void db.get(`k${i}`, { consistent: false });
     await cluster.host.settle();
-    expect(cluster.frames.map((frame) => frame.length)).toEqual([128, 128, 44]);
+    expect(cluster.frames.map((frame) => frame.length)).toEqual([64, 64, 64, 64, 44]);
     cluster.frames.length = 0;
     void db.get('k');
     for (let i = 0; i < 300; i++) void db.get(`k${i}`, { consistent: false });

@@ -1,13 +1,14 @@
 import type { Random, RegionId } from '@skerry/base';
 import { socketOpener } from '#socket';
 import type { ErrorCode } from '@skerry/protocol';
-import { cleanToken, openerWithTokenFrom, type AccessTokenSource } from './access-token.ts';
+import { cleanToken, openerWithTokenFrom, type AccessTokenSource } from './connection/access-token.ts';
 import { checkKinds } from './arguments.ts';
 import { Client } from './client.ts';
 import { SkerryError } from './errors.ts';
 import type { ClientTls, Host } from './host.ts';
-import { Regions } from './regions.ts';
-import { SessionToken } from './token.ts';
+import type { RegionCount } from './types.ts';
+import { Regions } from './failover/regions.ts';
+import { SessionToken } from './session/token.ts';
 
 /** Options for {@link connect}. */
 export interface ConnectOptions {
@@ -19,7 +20,7 @@ export interface ConnectOptions {
   /**
    * The home region. The client sends its calls there, and uses another region only while it is unreachable. The
    * default is the region of the endpoints, or the nearest at connection time if they span several regions. For mutual
-   * exclusion, all clients must name the same region and set `failover: false`.
+   * exclusion without a global lock, all clients must name the same region and set `failover: false`.
    */
   readonly region?: string;
   /**
@@ -27,6 +28,8 @@ export interface ConnectOptions {
    * they wait for the home region or time out. Each call can override this option.
    */
   readonly failover?: boolean;
+  /** The default of {@link CallOptions.regions} for consistent reads and writes. Other calls ignore it. The default is 1. */
+  readonly regions?: RegionCount;
   /**
    * A session token from another client's `token()`. This client then reads everything that the other had seen. For
    * authentication, use `accessToken`.
@@ -181,7 +184,7 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
     regions.close();
     throw error;
   }
-  return new Client(host, regions, options.seenKeysMax ?? 10_000);
+  return new Client(host, regions, { seenKeysMax: options.seenKeysMax ?? 10_000, regions: options.regions ?? 1 });
 }
 
 function firstWelcome(

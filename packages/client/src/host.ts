@@ -14,6 +14,9 @@ export interface Host {
   readonly openSocket: OpenSocket;
 }
 
+/** The part of a {@link Host} that does no I/O. */
+export type Runtime = Pick<Host, 'nowMs' | 'setTimer' | 'random'>;
+
 /** TLS options for connections from Node.js. Each field holds the contents of a PEM file, not its path. */
 export interface ClientTls {
   /** The CA certificates to trust. The default is the trust store of Node.js. */

@@ -1,14 +1,14 @@
 export { connect, connectWith, type ClientTiming, type ConnectOptions } from './connect.ts';
-export type { ClientTls, Host, Socket, SocketListener } from './host.ts';
-export { Client } from './client.ts';
-export * from './typed-values.ts';
-export { DocumentOf, type DocumentOptions } from './document.ts';
+export type { ClientTls, Host, Runtime, Socket, SocketListener } from './host.ts';
+export { Client, type RegionClient } from './client.ts';
+export * from './crdts/typed-values.ts';
+export { DocumentOf, type DocumentOptions } from './crdts/document.ts';
 export type { TextEdits } from '@skerry/crdt';
 export { SkerryError } from './errors.ts';
-export { Lease, type LeaseOptions } from './lease.ts';
-export { Receipt } from './receipt.ts';
+export { Lease, type LeaseOptions } from './operations/lease.ts';
+export { Receipt } from './operations/receipt.ts';
 export { notText } from './values.ts';
-export { TxnBuilder, type Txn, type TxnAction, type TxnCompare, type TxnResponse } from './txn.ts';
+export { TxnBuilder, type Txn, type TxnAction, type TxnCompare, type TxnResponse } from './operations/txn.ts';
 export type {
   CallOptions,
   Conflict,
@@ -24,18 +24,27 @@ export type {
   Form,
   GetOptions,
   ListOptions,
+  MessageOptions,
   Page,
   ReadOptions,
   ReceiptStatus,
+  ReceiptWaitOptions,
+  RegionCount,
+  ReplicatedResponse,
   Response,
   SetOptions,
+  StalenessOptions,
   SwapOptions,
+  TxnOptions,
   UpdateOptions,
   ValueOf,
   View,
+  Voters,
   WatchBatch,
   WatchedChange,
   WatchOptions,
   WriteResponse,
 } from './types.ts';
-export type { AccessTokenSource } from './access-token.ts';
+export type * from './operations/history-types.ts';
+export type { HistoryStatus, SkippedKey } from '@skerry/protocol';
+export type { AccessTokenSource } from './connection/access-token.ts';

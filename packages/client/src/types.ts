@@ -1,5 +1,8 @@
 import type { Stamp } from '@skerry/crdt';
-import type { ConflictEntry, EarlierView, Outcome, ReceiptState, ValueView } from '@skerry/protocol';
+import type { ConflictEntry, EarlierView, Outcome, ReceiptState, ValueView, VotersAnswer } from '@skerry/protocol';
+
+/** A number of voting regions, which includes the region that serves the call. */
+export type RegionCount = number | 'majority' | 'all';
 
 /** The form in which values are returned: `'text'` for strings, or `'bytes'` for `Uint8Array`s. */
 export type Form = 'text' | 'bytes';
@@ -32,9 +35,17 @@ export interface Response<V = string> {
   readonly ticket?: string;
   /**
    * Set if the value may be older than what this session has already seen, because the node did not catch up in time.
-   * This applies to reads, and to the values that a refused swap or an addition returns.
+   * This applies to reads, and to the values that a refused swap or an addition returns. It is also set while
+   * a region that started empty has not synchronized with another region.
    */
   readonly behind?: true;
+  /** For a local read, how long ago the node last heard from the leader, in milliseconds. It is absent if unknown. */
+  readonly stalenessMs?: number;
+  /**
+   * For a write with `regions`, the regions that are known to have it. If the deadline passes first, `outcome` is
+   * `applied`, `timeout` is true, and the write continues to replicate.
+   */
+  readonly replicatedTo?: readonly string[];
   /**
    * The region that responded, or null if none responded in time. The client always sets this field. It is optional so
    * that test doubles can omit it.
@@ -65,7 +76,33 @@ export interface CallOptions {
    * always fail over.
    */
   readonly failover?: boolean;
+  /**
+   * How many voting regions a consistent read or write waits for. A write with `'majority'` survives the loss of its
+   * region, and every later read with `'majority'` sees it. The default is the value given to `connect()`, or else 1.
+   */
+  readonly regions?: RegionCount;
 }
+
+/** The result of `db.replicated()`. */
+export interface ReplicatedResponse {
+  /** True if enough regions have everything. */
+  readonly valid: boolean;
+  /** True if the deadline passed first. */
+  readonly timeout: boolean;
+  /** The regions that are known to have everything. */
+  readonly replicatedTo: readonly string[];
+  /** The region that responded, or null if none responded in time. */
+  readonly region: string | null;
+}
+
+/** The voting regions, as one region knows them. */
+export interface Voters extends Omit<VotersAnswer, 'kind'> {
+  /** The region that responded. */
+  readonly region: string;
+}
+
+/** Options for `receipt.wait()`. */
+export type ReceiptWaitOptions = Pick<CallOptions, 'signal' | 'regions' | 'blocking' | 'timeoutMs'>;
 
 /** Options for calls that can run with or without a quorum. */
 export interface ConsistencyOptions extends CallOptions {
@@ -88,8 +125,17 @@ export interface CatchUpOptions {
   readonly catchUpMs?: number;
 }
 
+/** Options for reads with `consistent: false`. */
+export interface StalenessOptions {
+  /**
+   * Rejects with `TOO_STALE` unless the node has heard from the leader within this many milliseconds. Consistent reads
+   * always meet the limit. By default, there is none.
+   */
+  readonly maxStalenessMs?: number;
+}
+
 /** Options for reading a value of any type. */
-export interface ReadOptions extends ConsistencyOptions, CatchUpOptions {
+export interface ReadOptions extends ConsistencyOptions, CatchUpOptions, StalenessOptions {
   /** The number of replicas to read and merge when `consistent` is false. The default is 1. */
   readonly r?: number;
 }
@@ -98,7 +144,21 @@ export interface ReadOptions extends ConsistencyOptions, CatchUpOptions {
 export interface GetOptions<F extends Form = Form> extends ReadOptions {
   /** The form of the value. With `'text'` (the default), the call rejects with `VALUE_NOT_TEXT` unless it is UTF-8. */
   readonly as?: F;
+  /**
+   * Reads the value that the key had at this revision of the home region, without failing over. The call rejects with
+   * `HISTORY_TRIMMED` if that value is no longer kept.
+   */
+  readonly revision?: number;
 }
+
+/** Options for writes that appear in the history. */
+export interface MessageOptions {
+  /** Explains the change, in at most 1,024 bytes. It is dropped if the region records no history. */
+  readonly message?: string;
+}
+
+/** Options for `db.txn()`. */
+export interface TxnOptions extends CallOptions, MessageOptions {}
 
 /** Options for writing a value of any type. */
 export interface UpdateOptions extends ConsistencyOptions {
@@ -107,7 +167,7 @@ export interface UpdateOptions extends ConsistencyOptions {
 }
 
 /** Options for `db.set()`. */
-export interface SetOptions extends UpdateOptions {
+export interface SetOptions extends UpdateOptions, MessageOptions {
   /**
    * The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. Only consistent
    * writes can use a lease.
@@ -116,13 +176,13 @@ export interface SetOptions extends UpdateOptions {
 }
 
 /** Options for `db.swap()`. */
-export interface SwapOptions extends CallOptions {
+export interface SwapOptions extends CallOptions, MessageOptions {
   /** The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. */
   readonly lease?: string;
 }
 
 /** Options for `db.delete()`. */
-export type DeleteOptions = UpdateOptions;
+export interface DeleteOptions extends UpdateOptions, MessageOptions {}
 
 /** Options for `db.deletePrefix()`. */
 export interface DeletePrefixOptions extends DeleteOptions {
@@ -166,7 +226,7 @@ export type View<V = string> = (
 };
 
 /** Options for `db.list()` and `db.entries()`. */
-export interface ListOptions<F extends Form = Form> extends ConsistencyOptions, CatchUpOptions {
+export interface ListOptions<F extends Form = Form> extends ConsistencyOptions, CatchUpOptions, StalenessOptions {
   /** The form of the values. The default is `'text'`. For values that are not UTF-8, see `notText()`. */
   readonly as?: F;
   /** The maximum number of entries per page. The default is 256, and the node's limit caps it. */
@@ -199,6 +259,8 @@ export interface Page<V = string> {
   readonly next: string | null;
   /** True if the deadline passed before the page could be read. */
   readonly timeout: boolean;
+  /** For a local listing, the highest {@link Response.stalenessMs} of the partitions. */
+  readonly stalenessMs?: number;
   /** Set if the page may be older than what this session has already seen. */
   readonly behind?: true;
   /** The region that responded, or null if none responded in time. */
@@ -261,7 +323,8 @@ export interface WatchBatch<V = string> {
   readonly region: string;
   /**
    * Set if the current state may be older than what this session has already seen, because the node did not catch up in
-   * time. The watch delivers the state again, without this flag, once the node has caught up.
+   * time. The watch delivers the state again, without this flag, once the node has caught up. Also set, possibly on an
+   * empty batch, while the node is partitioned from its region. A batch without the flag follows when that ends.
    */
   readonly behind?: true;
 }
@@ -274,6 +337,10 @@ export interface ReceiptStatus {
   readonly reason: string | null;
   /** The version of the key that resulted from the write or won over it, or null if there is none. */
   readonly version: string | null;
+  /** With `regions`, the regions that are known to have the write. */
+  readonly replicatedTo?: readonly string[];
+  /** Set if the deadline of a non-blocking `wait()` passed first. */
+  readonly timeout?: true;
   /** The region that accepted the write. Other regions do not know the receipt. */
   readonly region?: string | null | undefined;
 }
@@ -311,6 +378,8 @@ export interface ConflictPage<V = string> {
   readonly next: string | null;
   /** The region whose ledger was read. */
   readonly region?: string | null | undefined;
+  /** Set if the node had not applied everything that this session has seen, so records may be missing. */
+  readonly behind?: true;
 }
 
 /** Options for watching a typed value, as in `db.counter(key).watch()`. */

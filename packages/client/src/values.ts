@@ -1,10 +1,14 @@
-import { isWellFormed, utf8Decode, utf8Encode } from '@skerry/base';
+import { ByteWriter, isName, isWellFormed, Slab, utf8Decode, utf8Encode, type RegionId } from '@skerry/base';
 import { stampFromText } from '@skerry/crdt';
 import { earlierView, type EarlierView, type KeyAnswer, type ValueView } from '@skerry/protocol';
-import { readDocument } from './document-engine.ts';
+import { readDocument } from './crdts/document-engine.ts';
 import { checkText, copyOfBytes, wrongValue } from './arguments.ts';
 import { SkerryError } from './errors.ts';
 import type { Form, Response, ValueOf, View } from './types.ts';
+
+/** Up to this length, memory of its own would cost a text more than copying it. */
+const sharedTextLengthMax = 512;
+const slab = new Slab();
 
 /** The value as it is sent; `what` names the argument. Throws a TypeError for what is neither text nor bytes. */
 export function toBytes(value: string | Uint8Array, what = 'value'): Uint8Array {
@@ -12,6 +16,12 @@ export function toBytes(value: string | Uint8Array, what = 'value'): Uint8Array 
     const bytes = copyOfBytes(value);
     if (bytes === null) throw wrongValue(what, value);
     return bytes;
+  }
+  if (value.length <= sharedTextLengthMax) {
+    const writer = new ByteWriter(value.length, slab);
+    const isAscii = writer.ascii(value);
+    const bytes = writer.finish();
+    if (isAscii) return bytes;
   }
   // UTF-8 would carry U+FFFD in its place: another value than was given.
   if (!isWellFormed(value)) throw new SkerryError({ code: 'BAD_REQUEST', detail: `the ${what} has a lone surrogate` });
@@ -36,6 +46,13 @@ export function checkPrefix(prefix: string, what = 'prefix'): string {
   return prefix;
 }
 
+export function checkRegion(region: string): RegionId {
+  checkText(region, 'region');
+  if (!isName(region))
+    throw new SkerryError({ code: 'BAD_REQUEST', detail: `invalid region name ${JSON.stringify(region)}` });
+  return region as RegionId;
+}
+
 export function formOf(...values: readonly (string | Uint8Array | null)[]): Form {
   return values.some((value) => typeof value !== 'string' && value !== null) ? 'bytes' : 'text';
 }
@@ -52,12 +69,16 @@ export function fromBytes<F extends Form>(bytes: Uint8Array | null, form: F): Va
 /** An answer to a call on one key; `behind` is judged by this side too. */
 export type KeyResult = Omit<KeyAnswer, 'kind'> & { readonly region: string | null };
 
-export function toResponse<F extends Form>(answer: KeyResult, form: F): Response<ValueOf<F>> {
-  return responseOf(answer, fromBytes(answer.value, form));
+const asText = (answer: KeyResult): Response => responseOf(answer, fromBytes(answer.value, 'text'));
+const asBytes = (answer: KeyResult): Response<Uint8Array> => responseOf(answer, fromBytes(answer.value, 'bytes'));
+
+/** Returns the function that builds a response with its value in `form`. */
+export function responseIn<F extends Form>(form: F): (answer: KeyResult) => Response<ValueOf<F>> {
+  return (form === 'bytes' ? asBytes : asText) as (answer: KeyResult) => Response<ValueOf<F>>;
 }
 
 export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
-  const { valid, timeout, version, outcome, receipt, ticket, behind, region } = answer;
+  const { valid, timeout, version, outcome, receipt, ticket, behind, region, replicatedTo } = answer;
   const response: { -readonly [Name in keyof Response<V>]: Response<V>[Name] } = {
     valid,
     timeout,
@@ -71,6 +92,8 @@ export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
   if (receipt !== undefined) response.receipt = receipt;
   if (ticket !== undefined) response.ticket = ticket;
   if (behind !== undefined) response.behind = behind;
+  if (answer.stalenessMs !== undefined) response.stalenessMs = answer.stalenessMs;
+  if (replicatedTo !== undefined) response.replicatedTo = replicatedTo;
   return response;
 }
 

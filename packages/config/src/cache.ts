@@ -10,14 +10,24 @@ export type Kept = Exclude<Raw, { readonly kind: 'unreadable' }>;
 export interface Cached {
   /** Wall clock of the one who saved it, milliseconds since 1970. */
   readonly savedMs: number;
+  /** The region that `{region}` stood for, or null if the binding has none. */
+  readonly home: string | null;
+  /** By name: the key without its prefix. */
   readonly entries: ReadonlyMap<string, Kept>;
 }
 
 interface Payload {
   readonly binding: Binding;
   readonly savedMs: number;
+  readonly home?: string;
   /** Registers in base64; all else as JSON. */
   readonly entries: readonly { readonly key: string; readonly register?: string; readonly plain?: unknown }[];
+}
+
+/** The file stores each name after this text, so that it has whole keys where the binding has one key or prefix. */
+function keyStartOf(binding: Binding): string {
+  if ('prefixes' in binding) return '';
+  return 'key' in binding ? binding.key : binding.prefix;
 }
 
 const headOf = (body: string): string => `skerry-config 1 ${createHash('sha256').update(body).digest('hex')}`;
@@ -26,15 +36,15 @@ const headOf = (body: string): string => `skerry-config 1 ${createHash('sha256')
  * Writes beside the file and renames, so that a reader finds the old one or the new one, whatever crashes when; for the
  * owner alone, since configuration has secrets.
  */
-export async function writeCache(file: string, binding: Binding, { savedMs, entries }: Cached): Promise<void> {
+export async function writeCache(file: string, binding: Binding, { savedMs, home, entries }: Cached): Promise<void> {
   const payload: Payload = {
     binding,
     savedMs,
-    entries: [...entries].map(([key, raw]) =>
-      raw.kind === 'register'
-        ? { key, register: Buffer.from(raw.bytes).toString('base64') }
-        : { key, plain: raw.value },
-    ),
+    ...(home === null ? {} : { home }),
+    entries: [...entries].map(([name, raw]) => ({
+      key: keyStartOf(binding) + name,
+      ...(raw.kind === 'register' ? { register: Buffer.from(raw.bytes).toString('base64') } : { plain: raw.value }),
+    })),
   };
   const body = JSON.stringify(payload);
   const besides = `${file}.${process.pid}-${randomBytes(4).toString('hex')}.tmp`;
@@ -70,10 +80,10 @@ export async function readCache(file: string, binding: Binding): Promise<Cached 
     throw new Error(`${file} caches a different key or prefix: ${JSON.stringify(payload.binding)}`);
   }
   const entries = payload.entries.map(({ key, register, plain }): readonly [string, Kept] => [
-    key,
+    key.slice(keyStartOf(binding).length),
     register === undefined
       ? { kind: 'plain', value: plain }
       : { kind: 'register', bytes: new Uint8Array(Buffer.from(register, 'base64')) },
   ]);
-  return { savedMs: payload.savedMs, entries: new Map(entries) };
+  return { savedMs: payload.savedMs, home: payload.home ?? null, entries: new Map(entries) };
 }

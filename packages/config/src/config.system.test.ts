@@ -468,3 +468,30 @@ describe('the client', () => {
     expect(config.value.port).toBe(1);
   });
 });
+
+describe('a region that is not synchronized', () => {
+  const withDefault = schema.default({ port: 0, host: 'h' });
+
+  it('replaces neither a cached configuration nor its file, until it has caught up', async () => {
+    await cached();
+    const before = await readFile(file);
+    const store = new FakeStore();
+    store.behind = true;
+    const config = await bind(store.client, { key: 'app', schema: withDefault, cache: file });
+    expect([config.value.port, config.origin, config.problem?.kind]).toEqual([1, 'cache', 'behind']);
+    expect(await readFile(file)).toEqual(before);
+    store.behind = false;
+    store.entries.set('app', '{"port": 2}');
+    store.reset();
+    await expect.poll(() => [config.value.port, config.origin, config.problem]).toEqual([2, 'store', null]);
+  });
+
+  it('is used where there is no cache, but its emptiness is not cached', async () => {
+    const store = new FakeStore();
+    store.behind = true;
+    const config = await bind(store.client, { key: 'app', schema: withDefault, cache: file });
+    expect([config.value.port, config.problem?.kind]).toEqual([0, 'behind']);
+    await config.close();
+    await expect(stat(file)).rejects.toMatchObject({ code: 'ENOENT' });
+  });
+});

@@ -2,11 +2,12 @@ import { SkerryError, type Client } from '@skerry/client';
 import { readCache, writeCache, type Cached, type Kept } from './cache.ts';
 import type { Binding, Format, Raw } from './entries.ts';
 import { judge, type Verdict } from './judge.ts';
+import { bindingOf, Layers } from './layers.ts';
 import { describeIssues, type ConfigIssue, type StandardSchema } from './schema.ts';
-import { StoreState, type Bound } from './store-state.ts';
+import type { Bound } from './store-state.ts';
 
-/** The client methods that {@link bindConfig} uses. */
-export type ConfigClient = Pick<Client, 'watch' | 'close'>;
+/** The parts of a client that {@link bindConfig} uses. `home` is needed only for `{region}`. */
+export type ConfigClient = Pick<Client, 'watch' | 'close'> & { readonly home?: string };
 /**
  * A client, or a function that connects one. You remain responsible for closing a client that you pass. A function is
  * retried until it succeeds, and {@link Config.close} closes its client.
@@ -17,8 +18,12 @@ export type ConfigSource = ConfigClient | (() => Promise<ConfigClient>);
 export interface ConfigOptions<T> {
   /** Binds one key. The schema receives its value, or undefined if the key does not exist. */
   readonly key?: string;
-  /** Binds all keys with this prefix. The schema receives an object with one property per key, without the prefix. */
-  readonly prefix?: string;
+  /**
+   * Binds all keys with this prefix. The schema receives an object with one property per key, without the prefix. In a
+   * list, a key under a later prefix replaces the key of the same name under an earlier one. `{region}`, here and in
+   * `key`, stands for the client's home region, also during a failover.
+   */
+  readonly prefix?: string | readonly string[];
   /** The schema that validates the configuration, such as a zod, valibot or arktype schema. */
   readonly schema: StandardSchema<T>;
   /** How register values are parsed. The default is `'json'`. */
@@ -42,7 +47,7 @@ export interface ConfigProblem {
    * The kind of problem.
    * - `invalid`: the stored values fail validation. The last valid configuration stays in effect.
    * - `behind`: the cluster returned older values than were read before, for example after the loss of a region. The
-   *   newer values stay in effect.
+   *   newer values stay in effect. At startup: the region may lack data, so a cached configuration stays in effect.
    * - `unreachable`: the cluster is unreachable, rejects the access token, or did not respond in time at startup.
    * - `cache`: the cache file cannot be read or written.
    */
@@ -51,6 +56,8 @@ export interface ConfigProblem {
   readonly message: string;
   /** The validation issues. The list is empty unless `kind` is `invalid`. */
   readonly issues: readonly ConfigIssue[];
+  /** The code of the client's error, such as `UNAUTHENTICATED`, if one caused the problem. */
+  readonly code?: SkerryError['code'];
 }
 
 /** The error with which {@link bindConfig} rejects if neither the cluster nor the cache has a valid configuration. */
@@ -102,15 +109,19 @@ export class Config<T> {
   } | null = null;
   /** Why what is in the store is not what `value` has. */
   #problem: ConfigProblem | null = null;
-  readonly #state = new StoreState();
+  readonly #layers: Layers;
+  /** The cluster has shown a state that was not marked `behind`. */
+  #hasSeenAll = false;
+  /** What this process last wrote to the cache. */
+  #saved: { readonly text: string; readonly home: string | null } | null = null;
   /** Ends with the last write of the cache. */
   #written: Promise<void> = Promise.resolve();
   #following: Promise<void> = Promise.resolve();
 
   /** @internal Use {@link bindConfig} to create a configuration. */
   constructor({ key, prefix, schema, format = 'json', cache, onProblem }: ConfigOptions<T>) {
-    if ((key === undefined) === (prefix === undefined)) throw new TypeError('specify exactly one of key and prefix');
-    this.#binding = key === undefined ? { prefix: prefix as string } : { key };
+    this.#binding = bindingOf(key, prefix);
+    this.#layers = new Layers(this.#binding);
     this.#schema = schema;
     this.#format = format;
     this.#file = cache ?? null;
@@ -231,7 +242,8 @@ export class Config<T> {
       try {
         client = typeof source === 'function' ? await this.#connect(source) : source;
         if (client === null) return;
-        await this.#read(client, () => {
+        await this.#layers.follow(client, this.#ended.signal, async (state) => {
+          await this.#judge(state);
           failures = 0;
           settled();
         });
@@ -241,6 +253,7 @@ export class Config<T> {
           kind: 'unreachable',
           message: error instanceof Error ? error.message : String(error),
           issues: [],
+          ...(error instanceof SkerryError ? { code: error.code } : {}),
         });
         // A client of the caller that is closed stays so.
         if (error instanceof SkerryError && error.code === 'CLOSED' && typeof source !== 'function') return;
@@ -269,38 +282,35 @@ export class Config<T> {
     }
   }
 
-  async #read(client: ConfigClient, settled: () => void): Promise<void> {
-    const isPrefix = 'prefix' in this.#binding;
-    const bound = 'prefix' in this.#binding ? this.#binding.prefix : this.#binding.key;
-    for await (const batch of client.watch(bound, {
-      prefix: isPrefix,
-      cursor: '',
-      as: 'bytes',
-      signal: this.#ended.signal,
-    })) {
-      const state = await this.#state.take(batch);
-      if (state === null) continue;
-      await this.#judge(state);
-      settled();
+  async #judge({ entries, olderKeys, isBehind, region }: Bound): Promise<void> {
+    this.#hasSeenAll ||= !isBehind;
+    // The cache has no versions to compare with, so it stays in effect until a node that is not behind has responded.
+    if (!this.#hasSeenAll) {
+      if (this.#good === null) await this.#takeCached();
+      const isCached = this.#good?.origin === 'cache';
+      const message = `${region} may lack data${isCached ? '; keeping the cached configuration' : ''}`;
+      if (this.#problem?.message !== message) this.#report({ kind: 'behind', message, issues: [] });
+      if (isCached) return;
     }
-  }
-
-  async #judge({ entries, olderKeys, region }: Bound): Promise<void> {
     const result = await this.#validate(entries);
     if ('issues' in result) {
       const { issues } = result;
       this.#report({ kind: 'invalid', message: `the configuration is invalid: ${describeIssues(issues)}`, issues });
       return;
     }
-    if (olderKeys.length === 0) this.#problem = null;
-    else this.#reportBehind(olderKeys, region);
+    if (olderKeys.length > 0) this.#reportBehind(olderKeys, region);
+    else if (this.#hasSeenAll) this.#problem = null;
     const kept = entries as ReadonlyMap<string, Kept>;
     const text = textOf(kept);
     const savedMs = Date.now();
     const isNew = this.#good?.text !== text;
-    if (!isNew && this.#good?.origin === 'store') return;
+    const home = this.#layers.region;
+    if (!isNew && this.#saved?.text === text && this.#saved.home === home) return;
     this.#good = { value: isNew ? result.value : (this.#good?.value ?? result.value), origin: 'store', savedMs, text };
-    this.#keep({ savedMs, entries: new Map(kept) });
+    if (this.#hasSeenAll) {
+      this.#saved = { text, home };
+      this.#keep({ savedMs, home, entries: kept });
+    }
     const { value } = this.#good;
     // What a listener throws is its own failure, and not one of the store.
     if (isNew) for (const listener of this.#changeListeners) queueMicrotask(() => listener(value));
@@ -316,6 +326,9 @@ export class Config<T> {
       const cached = await readCache(this.#file, this.#binding);
       // The store may have come meanwhile.
       if (cached === null || this.#good !== null) return;
+      const home = this.#layers.region;
+      if (home !== null && cached.home !== home)
+        throw new Error(`${this.#file} caches the configuration of another region than ${home}`);
       const result = await this.#validate(cached.entries);
       if ('issues' in result)
         throw new Error(`the cached configuration in ${this.#file} is invalid: ${describeIssues(result.issues)}`);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { assemble } from './entries.ts';
 
 function read(text: string): unknown {
-  const entries = new Map([['k', { kind: 'register', bytes: new TextEncoder().encode(text) } as const]]);
+  const entries = new Map([['', { kind: 'register', bytes: new TextEncoder().encode(text) } as const]]);
   return assemble({ binding: { key: 'k' }, format: 'json' }, entries, (_, given) => given).input;
 }
 

@@ -12,8 +12,8 @@ export type Raw =
 /** How the bytes of a register are parsed: as JSON, as text, or by a function that throws on invalid input. */
 export type Format = 'json' | 'text' | ((bytes: Uint8Array) => unknown);
 
-/** A key, or all keys under a prefix. */
-export type Binding = { readonly key: string } | { readonly prefix: string };
+/** A key, or all keys under one or several prefixes. `{region}` is not replaced yet. */
+export type Binding = { readonly key: string } | { readonly prefix: string } | { readonly prefixes: readonly string[] };
 
 /**
  * What a schema is given of a value that is no register: a counter is a number, or its digits where it is too large for
@@ -61,7 +61,7 @@ export interface Assembled {
   readonly issues: readonly ConfigIssue[];
 }
 
-/** `asGiven` may change the text of a key, where `format` is text. */
+/** `entries` are keyed by name, which is empty for a single key. `asGiven` may change a value if `format` is text. */
 export function assemble(
   { binding, format }: { readonly binding: Binding; readonly format: Format },
   entries: ReadonlyMap<string, Raw>,
@@ -80,10 +80,9 @@ export function assemble(
       return undefined;
     }
   };
-  if ('key' in binding) return { input: valueOf(binding.key, []), issues };
-  const { prefix } = binding;
-  const named = [...entries.keys()].toSorted().map((key) => [key.slice(prefix.length), key] as const);
-  return { input: Object.fromEntries(named.map(([name, key]) => [name, valueOf(key, [name])])), issues };
+  if ('key' in binding) return { input: valueOf('', []), issues };
+  const names = [...entries.keys()].toSorted();
+  return { input: Object.fromEntries(names.map((name) => [name, valueOf(name, [name])])), issues };
 }
 
 function parse(bytes: Uint8Array, format: Exclude<Format, 'text'>): unknown {

@@ -35,7 +35,7 @@ export async function judge<T>(terms: Terms<T>, entries: ReadonlyMap<string, Raw
   }
 
   function isOf({ path }: ConfigIssue, key: string): boolean {
-    return path.length === 0 || 'key' in terms.binding || `${terms.binding.prefix}${path[0]}` === key;
+    return path.length === 0 || 'key' in terms.binding || path[0] === key;
   }
 }
 

@@ -56,6 +56,14 @@ describe('what a watch has told', () => {
       ).toEqual(['n=3 | ', 'n=3 | n', 'n=3 | ']);
   });
 
+  it('keeps a missing key only until the node reports that it has caught up', async () => {
+    expect(await shown(state('r1', { n: ['3', '5'] }), state('r2', {}, true), change('r2', {}))).toEqual([
+      'n=3 | ',
+      'n=3 | n',
+      ' | ',
+    ]);
+  });
+
   it('goes on with what is written meanwhile', async () => {
     expect(
       await shown(

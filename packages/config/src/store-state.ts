@@ -12,6 +12,8 @@ export interface Bound {
   readonly entries: ReadonlyMap<string, Raw>;
   /** Keys of which something newer was read before than the store shows now; that is what `entries` has. */
   readonly olderKeys: readonly string[];
+  /** The node reports that it may lack data. */
+  readonly isBehind: boolean;
   /** Who shows it. */
   readonly region: string;
 }
@@ -25,23 +27,35 @@ export class StoreState {
   /** What was given out last. */
   #held = new Map<string, Entry>();
   #isBehind = false;
+  /** The last batch was marked `behind`, and was no part of a state. */
+  #wasChangeBehind = false;
 
   /** null: there is more to come before it can be judged. */
   async take({ events, reset, resetBegins, behind, region }: WatchBatch<Uint8Array>): Promise<Bound | null> {
     if (resetBegins === true) this.#shown = new Map();
-    if (reset !== undefined) this.#isBehind = behind === true;
+    const wasBehind = this.#isBehind;
+    // A node of 0.2 marks only the state, so an unmarked change right after the state does not mean that it has caught up.
+    if (reset !== undefined || behind === true || events.length === 0 || this.#wasChangeBehind)
+      this.#isBehind = behind === true;
+    this.#wasChangeBehind = reset === undefined && behind === true;
+    const hasCaughtUp = wasBehind && !this.#isBehind;
     for (const { key, value, view, version } of events) {
       if (value !== null) this.#shown.set(key, { raw: { kind: 'register', bytes: value }, version });
       else if (view !== undefined) this.#shown.set(key, { raw: await rawOfView(view), version });
       else this.#delete(key, version);
     }
     // A state is good or bad as a whole.
-    if (reset === 'more' || (events.length === 0 && reset === undefined)) return null;
+    if (reset === 'more' || (events.length === 0 && reset === undefined && !hasCaughtUp)) return null;
     const olderKeys = [...this.#held].filter(([key, held]) => this.#isOlder(key, held)).map(([key]) => key);
     const newest = new Map(this.#shown);
     for (const key of olderKeys) newest.set(key, this.#held.get(key) as Entry);
     this.#held = newest;
-    return { entries: new Map([...newest].map(([key, { raw }]) => [key, raw])), olderKeys, region };
+    return {
+      entries: new Map([...newest].map(([key, { raw }]) => [key, raw])),
+      olderKeys,
+      isBehind: this.#isBehind,
+      region,
+    };
   }
 
   #delete(key: string, version: string): void {

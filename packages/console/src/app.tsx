@@ -3,51 +3,53 @@ import { useEffect } from 'preact/hooks';
 import { tokenState } from './io/access.ts';
 import { linkTo, route } from './io/route.ts';
 import { useStore } from './io/store.ts';
-import { type Cluster, guideOf, isForTrying } from './model/cluster.ts';
-import { timeText } from './parts/text.ts';
-import { later } from './parts/later.tsx';
+import { answers, type Cluster, guideOf, isForTrying } from './model/cluster.ts';
+import type { Incident } from './model/incidents/tracker.ts';
+import { countText, timeText } from './model/text.ts';
 import { TokenForm } from './parts/token.tsx';
+import { ChangesView } from './views/changes.tsx';
+import { ConflictsView } from './views/conflicts.tsx';
+import { EventsView } from './views/events.tsx';
+import { KeysView } from './views/keys.tsx';
 import { MapView } from './views/map.tsx';
+import { NodePage } from './views/node.tsx';
 import type { ViewProps } from './views/props.ts';
+import { TrafficView } from './views/traffic.tsx';
+import { TryView } from './views/try.tsx';
 
 interface View {
   readonly name: string;
   readonly title: string;
   readonly component: ComponentType<ViewProps>;
-  /** On clusters that take orders to fail, and on no other. */
+  /** The view exists only in clusters with fault injection. */
   readonly isForTrying?: true;
+  /** The view is reached through links, and is not in the navigation. */
+  readonly isUnlisted?: true;
 }
 
+// No view is loaded on demand, because the node that served the page may have died by then.
 const allViews: readonly View[] = [
   { name: 'map', title: 'Map', component: MapView },
-  { name: 'keys', title: 'Keys', component: later(async () => (await import('./views/keys.tsx')).KeysView) },
-  {
-    name: 'conflicts',
-    title: 'Conflicts',
-    component: later(async () => (await import('./views/conflicts.tsx')).ConflictsView),
-  },
-  {
-    name: 'traffic',
-    title: 'Traffic',
-    component: later(async () => (await import('./views/traffic.tsx')).TrafficView),
-  },
-  {
-    name: 'try',
-    title: 'Try it',
-    component: later(async () => (await import('./views/try.tsx')).TryView),
-    isForTrying: true,
-  },
+  { name: 'events', title: 'Events', component: EventsView },
+  { name: 'keys', title: 'Keys', component: KeysView },
+  { name: 'changes', title: 'Changes', component: ChangesView },
+  { name: 'conflicts', title: 'Conflicts', component: ConflictsView },
+  { name: 'traffic', title: 'Traffic', component: TrafficView },
+  { name: 'try', title: 'Try it', component: TryView, isForTrying: true },
+  { name: 'nodes', title: 'Node', component: NodePage, isUnlisted: true },
 ];
 
-/** Header, what is to be said whatever is looked at, and the view that the address names. */
+/** The header, the banners that every view shows, and the view that the address names. */
 export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>): JSX.Element {
   const cluster = useStore(nodes.cluster);
+  const incidents = useStore(nodes.incidents);
   const { view: name, rest } = useStore(route);
   const views = allViews.filter((each) => each.isForTrying !== true || isForTrying(cluster));
   const view = views.find((each) => each.name === name) ?? views[0];
   const isTokenWanted = useStore(tokenState) === 'wanted';
   const known = guideOf(cluster);
-  const title = `${view?.title ?? ''} · ${known?.cluster ?? 'Skerry'}`;
+  const open = isTokenWanted ? [] : incidents.open;
+  const title = `${open.length === 0 ? '' : `(${open.length}) `}${view?.title ?? ''} · ${known?.cluster ?? 'Skerry'}`;
   useEffect(() => {
     document.title = title;
   }, [title]);
@@ -58,46 +60,69 @@ export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>
           Skerry
         </a>
         <nav aria-label="Views">
-          {views.map((each) => (
-            <a key={each.name} href={linkTo(each.name)} aria-current={each === view ? 'page' : undefined}>
-              {each.title}
-            </a>
-          ))}
+          {views
+            .filter(({ isUnlisted }) => isUnlisted !== true)
+            .map((each) => (
+              <a key={each.name} href={linkTo(each.name)} aria-current={each === view ? 'page' : undefined}>
+                {each.title}
+              </a>
+            ))}
         </nav>
         {known !== null && (
           <span class="where">
-            {known.cluster} <span class="by">via {cluster.guide}</span>
+            {known.cluster} <span class="by">via {known.node}</span>
           </span>
         )}
       </header>
       <div role="status" class="news">
-        {!isTokenWanted && <News cluster={cluster} />}
+        <IncidentBanner open={open} isOnMap={view?.name === 'map'} />
+        {!isTokenWanted && <ConnectionBanner cluster={cluster} />}
       </div>
       <main>
         {isTokenWanted && <TokenForm />}
         {!isTokenWanted && (known === null || view === undefined) && <p>Connecting to the cluster…</p>}
         {!isTokenWanted && known !== null && view !== undefined && (
-          <view.component cluster={cluster} nodes={nodes} databases={databases} rest={rest} />
+          <view.component cluster={cluster} incidents={incidents} nodes={nodes} databases={databases} rest={rest} />
         )}
       </main>
     </>
   );
 }
 
-function News({ cluster: { lostSinceMs, moved, nodes } }: { readonly cluster: Cluster }): JSX.Element | null {
-  if (lostSinceMs !== null) {
-    return (
-      <p class="wrong">
-        No node has responded since {timeText(lostSinceMs)}. The data shown is from that time. The console keeps
-        retrying.
-      </p>
-    );
-  }
-  const left = nodes.find(({ name }) => name === moved?.from);
-  if (moved === null || left?.silentSinceMs == null) return null;
+/** The map lists the incidents in full, so there the banner exists only for screen readers. */
+function IncidentBanner({
+  open,
+  isOnMap,
+}: {
+  readonly open: readonly Incident[];
+  readonly isOnMap: boolean;
+}): JSX.Element | null {
+  const [worst] = open;
+  if (worst === undefined) return null;
+  if (isOnMap) return <p class="unseen">Incident: {worst.title}.</p>;
   return (
-    <p class="soon">
-      {moved.from} is unreachable. The console has switched to {moved.to}.
+    <p class={worst.severity === 'critical' ? 'wrong' : 'soon'}>
+      <strong>{countText(open.length, 'open incident')}:</strong> {worst.title}
+      {open.length > 1 && ` (and ${open.length - 1} more)`}. <a href={linkTo('map')}>Show details</a>
+    </p>
+  );
+}
+
+function ConnectionBanner({ cluster }: { readonly cluster: Cluster }): JSX.Element | null {
+  const { lostSinceMs, nodes, host, guide } = cluster;
+  if (host === null) return null;
+  if (lostSinceMs !== null) return <p class="quiet">The data shown is from {timeText(lostSinceMs)}.</p>;
+  const current = nodes.find(({ id }) => id === guide);
+  if (current === undefined || nodes.some((node) => node.id === host && answers(node))) return null;
+  return (
+    <p class="quiet">
+      {host.replace(/^.*\//, '')} is unreachable. The console has switched to {current.name}.
+      {/^https?:/.test(current.adminUrl) && (
+        <>
+          {' '}
+          To reload the page, use <a href={current.adminUrl}>{current.adminUrl}</a>.
+        </>
+      )}
     </p>
   );
 }

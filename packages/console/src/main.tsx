@@ -1,3 +1,4 @@
+import { loadDocumentEngine } from '@skerry/crdt';
 import { render } from 'preact';
 import { App } from './app.tsx';
 import { Databases } from './io/databases.ts';
@@ -6,6 +7,8 @@ import { Nodes } from './io/nodes.ts';
 const nodes = new Nodes();
 const databases = new Databases(nodes);
 nodes.start();
+// Keys needs this module to show documents. It is loaded now, because the node that served the page may die before it is used.
+void loadDocumentEngine().catch(() => {});
 const place = document.getElementById('console');
 if (place !== null) {
   place.textContent = '';

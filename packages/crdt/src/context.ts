@@ -35,7 +35,7 @@ export class CausalContext {
 
   /** False if the dot was already there. */
   add(dot: Dot): boolean {
-    assert(dot.sequence >= 1, 'a dot sequence starts from 1', { replica: dot.replica, sequence: dot.sequence });
+    if (!(dot.sequence >= 1)) assert(false, 'a dot sequence starts from 1', { ...dot });
     return this.#of(dot.replica).add(dot.sequence);
   }
 

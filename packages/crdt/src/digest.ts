@@ -1,8 +1,6 @@
-import { add, addText, begin, finish, type Digest } from './mixing.ts';
+import { add, addText, begin, finishInto, type Digest } from './mixing.ts';
 import { describe, valueTypes } from './types/registry.ts';
 import { isTombstone, type Value } from './value.ts';
-
-const nothing: Digest = { high: 0, low: 0 };
 
 /**
  * A digest of what `value` says about `key`: equal for equal contents, however far contexts and counters were compacted.
@@ -10,12 +8,21 @@ const nothing: Digest = { high: 0, low: 0 };
  * have dropped it already. Not for adversaries.
  */
 export function valueDigest(key: string, value: Value): Digest {
-  if (isTombstone(value)) return nothing;
-  begin();
-  addText(key);
-  for (const part of value.parts) {
-    add(0x100 + valueTypes.indexOf(part.type));
-    describe(part).digest(part);
-  }
-  return finish();
+  const sum = new Uint32Array(2);
+  addDigest(sum, 1)(key, value);
+  return { high: sum[0] as number, low: sum[1] as number };
+}
+
+/** A function that adds the high and the low half of a {@link valueDigest}, times `sign`, to `sum`, and allocates nothing. */
+export function addDigest(sum: Uint32Array, sign: 1 | -1): (key: string, value: Value) => void {
+  return (key, value) => {
+    if (isTombstone(value)) return;
+    begin();
+    addText(key);
+    for (const part of value.parts) {
+      add(0x100 + valueTypes.indexOf(part.type));
+      describe(part).digest(part);
+    }
+    finishInto(sum, sign);
+  };
 }

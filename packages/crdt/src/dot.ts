@@ -1,5 +1,4 @@
 import { DecodeError, type ByteReader, type ByteWriter, type ReplicaId } from '@skerry/base';
-import { remembering12 } from './stamp.ts';
 
 /** Names one write for ever: the `sequence`-th write (from 1) of a replica. */
 export interface Dot {
@@ -21,10 +20,12 @@ export function equalDots(a: Dot, b: Dot): boolean {
 
 /** `<replica, 12 hex digits>-<sequence, decimal>`. */
 export function dotToText(d: Dot): string {
-  return `${replicaText(d.replica)}-${d.sequence}`;
+  if (d.replica !== last.replica) last = { replica: d.replica, text: `${d.replica.toString(16).padStart(12, '0')}-` };
+  return last.text + d.sequence;
 }
 
-const replicaText = remembering12();
+/** Successive dots mostly share their replica, so the beginning of the last text is kept. */
+let last = { replica: -1, text: '' };
 
 /** Inverse of {@link dotToText}; null for anything else. */
 export function dotFromText(text: string): Dot | null {

@@ -64,6 +64,7 @@ export {
   decodeOperation,
   encodeOperation,
   generationOf,
+  isRegisterOperation,
   leftOf,
   observing,
   operationDelta,
@@ -96,8 +97,9 @@ export {
   setHas,
   setValues,
 } from './views.ts';
+export { documentDepthMax } from './document-content.ts';
 export { loadDocumentEngine, type DocumentEdit, type DocumentEngine, type TextEdits } from './document-engine.ts';
-export { valueDigest } from './digest.ts';
+export { addDigest, valueDigest } from './digest.ts';
 export type { Digest } from './mixing.ts';
 export { withoutSeen } from './without-seen.ts';
 export { isOrphan, joinValues, knowsWrite, type Joined, type Side } from './join.ts';

@@ -21,8 +21,10 @@ export class IntervalSet {
 
   /** False if `n` was already there. */
   add(n: number): boolean {
-    if (this.has(n)) return false;
-    this.addRange(n, n);
+    const last = this.#to.length - 1;
+    if (last >= 0 && this.#to[last] === n - 1 && Number.isSafeInteger(n)) this.#to[last] = n;
+    else if (this.has(n)) return false;
+    else this.addRange(n, n);
     return true;
   }
 

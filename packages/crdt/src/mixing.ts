@@ -8,7 +8,7 @@ export interface Digest {
 }
 
 /*
- * Two rounds of MurmurHash3's 32-bit mixing (Appleby 2011), side by side: `begin`, then words, then `finish`. The digest that
+ * Two rounds of MurmurHash3's 32-bit mixing (Appleby 2011), side by side: `begin`, then words, then `finishInto`. The digest that
  * is being made stands here, since each write makes two, and an object for each would be most of what they cost.
  */
 
@@ -44,19 +44,28 @@ export function addText(text: string): void {
 
 /** Two words. */
 export function addNumber(value: number): void {
-  add(value | 0);
-  add(Math.floor(value / 0x1_0000_0000));
+  addHalves(value | 0, highHalf(value));
+}
+
+/** Takes halves, because V8 allocates a larger number that is passed to a function which it has not inlined. */
+function addHalves(lowWord: number, highWord: number): void {
+  add(lowWord);
+  add(highWord);
+}
+
+function highHalf(value: number): number {
+  return Math.floor(value / 0x1_0000_0000) | 0;
 }
 
 export function mixStamp(stamp: Stamp | null): void {
   if (stamp === null) return add(0x5eed);
-  addNumber(stamp.wallMs);
+  addHalves(stamp.wallMs | 0, highHalf(stamp.wallMs));
   add(stamp.counter);
-  addNumber(stamp.replica);
+  addHalves(stamp.replica | 0, highHalf(stamp.replica));
 }
 
 export function mixDot(dot: Dot): void {
-  addNumber(dot.replica);
+  addHalves(dot.replica | 0, highHalf(dot.replica));
   addNumber(dot.sequence);
 }
 
@@ -68,8 +77,11 @@ export function mixBig(value: bigint): void {
   } while (left > 0n);
 }
 
-export function finish(): Digest {
-  return finished(high, low, count);
+/** Adds the high and the low half of the digest, times `sign`, to those in `sum`. */
+export function finishInto(sum: Uint32Array, sign: 1 | -1): void {
+  const mixed = avalanche(high ^ count);
+  sum[0] = (sum[0] as number) + sign * mixed;
+  sum[1] = (sum[1] as number) + sign * avalanche(low ^ count ^ mixed);
 }
 
 /** Of the dot alone. May be asked for while another digest is being made. */
@@ -81,7 +93,8 @@ export function dotDigest({ replica, sequence }: Dot): Digest {
     ownHigh = stepHigh(ownHigh, word);
     ownLow = stepLow(ownLow, word);
   }
-  return finished(ownHigh, ownLow, words.length);
+  const mixed = avalanche(ownHigh ^ words.length);
+  return { high: mixed >>> 0, low: avalanche(ownLow ^ words.length ^ mixed) >>> 0 };
 }
 
 const highSeed = 0x9747_b28c | 0;
@@ -95,11 +108,6 @@ function stepLow(state: number, word: number): number {
   return step(state, word, 0x239b_961b, 0xab0e_9789);
 }
 
-function finished(ofHigh: number, ofLow: number, words: number): Digest {
-  const mixed = avalanche(ofHigh ^ words);
-  return { high: mixed, low: avalanche(ofLow ^ words ^ mixed) };
-}
-
 function step(state: number, word: number, first: number, second: number): number {
   let k = Math.imul(word, first);
   k = Math.imul((k << 15) | (k >>> 17), second);
@@ -111,5 +119,5 @@ function avalanche(state: number): number {
   let h = state;
   h = Math.imul(h ^ (h >>> 16), 0x85eb_ca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2_ae35);
-  return (h ^ (h >>> 16)) >>> 0;
+  return h ^ (h >>> 16);
 }

@@ -2,10 +2,11 @@ import { DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 import type { CausalContext } from './context.ts';
 import { decodeDelete, deleteDelta, encodeDelete, type DeleteOperation } from './delete.ts';
 import { decodeDot, encodeDot, type Dot } from './dot.ts';
-import { decodeStamp, encodeStamp, type Stamp } from './stamp.ts';
+import { decodeStamp, encodeStamp, stampBytes, type Stamp } from './stamp.ts';
 import type { Taken } from './type.ts';
 import { generationHolding } from './types/counter/counter.ts';
-import { describe, describedAt, valueTypes, type TypedWrite } from './types/registry.ts';
+import { overwrites } from './types/register.ts';
+import { describe, describedAt, valueTypes, type Part, type TypedWrite } from './types/registry.ts';
 import { mergeValues, partOf, type Discarded, type MergeResult, type Value } from './value.ts';
 
 export type OperationBody = TypedWrite | DeleteOperation;
@@ -26,14 +27,25 @@ export interface Operation {
  * what it does not know yet from what it has forgotten.
  */
 export function applyOperation(state: Value | null, op: Operation, applied: CausalContext | null = null): MergeResult {
-  const gone: Discarded[] = [];
   const whole = operationDelta(op);
+  if (isOverwrite(whole, state)) return { state: whole, discarded: nothingDiscarded };
+  const gone: Discarded[] = [];
   const delta = applied === null ? whole : arriving(whole, { state, applied }, gone);
   if (state === null) return { state: delta, discarded: gone };
   const merged = mergeValues(state, delta);
   const lost = op.body.type === 'delete' ? [] : lossesOf(op.body, state, merged.state);
   if (gone.length + lost.length === 0) return merged;
   return { state: merged.state, discarded: [...gone, ...merged.discarded, ...lost] };
+}
+
+const nothingDiscarded: readonly Discarded[] = [];
+
+/** Nearly every write is a register in place of the one that its writer saw, which leaves nothing to merge. */
+function isOverwrite({ parts }: Value, state: Value | null): boolean {
+  if (parts.length !== 1 || state?.parts.length !== 1) return false;
+  const write = parts[0] as Part;
+  const before = state.parts[0] as Part;
+  return write.type === 'register' && before.type === 'register' && overwrites(write, before);
 }
 
 /** The smallest state that holds the operation's effect. */
@@ -133,6 +145,12 @@ export function encodeOperation(w: ByteWriter, { dot, stamp, body }: Operation):
   if (body.type === 'delete') return encodeDelete(w.u8(deleteTag), body);
   const place = valueTypes.indexOf(body.type);
   describe(body).encodeWrite(w.u8(place < deleteTag ? place : place + 1), body);
+}
+
+/** True if the encoded operation sets a register. Reads no further than its type. */
+export function isRegisterOperation(r: ByteReader): boolean {
+  r.skip(6).varint();
+  return valueTypes[r.skip(stampBytes).u8()] === 'register';
 }
 
 /** Bytes inside the result are views of the input: copy the input first if it is reused. */

@@ -4,7 +4,7 @@ import type { Dot } from './dot.ts';
 import { defaultLimits, type ValueLimits } from './limits.ts';
 import type { Operation } from './operation.ts';
 import type { Stamp } from './stamp.ts';
-import type { Home } from './type.ts';
+import type { Home, Writer } from './type.ts';
 import { describe, describedByCode, type TypedRequest, type ValueType } from './types/registry.ts';
 import { partOf, valueType, visiblePart, type Value } from './value.ts';
 
@@ -47,15 +47,12 @@ export function prepareOperation(
   request: WriteRequest,
   identity: WriteIdentity,
 ): Operation | null {
-  const { dot, stamp, limits = defaultLimits, home } = identity;
+  const { dot, stamp } = identity;
   if (request.type === 'delete') return { dot, stamp, body: prepareDelete(state) };
   const actual = valueType(state);
   if (actual !== null && actual !== request.type) throw new WrongTypeError(request.type, actual);
-  const body = describe(request).prepare(partOf(state, request.type), request, {
-    dot,
-    limits,
-    ...(home === undefined ? {} : { home }),
-  });
+  const writer = identity.limits === undefined ? { limits: defaultLimits, ...identity } : (identity as Writer);
+  const body = describe(request).prepare(partOf(state, request.type), request, writer);
   return body === null ? null : { dot, stamp, body };
 }
 

@@ -36,8 +36,8 @@ export function stampMax(a: Stamp, b: Stamp): Stamp {
 
 /** 14 bytes, big-endian: they sort bytewise like {@link compareStamps}. */
 export function encodeStamp(w: ByteWriter, s: Stamp): void {
-  assert(s.wallMs >= 0 && s.wallMs <= stampWallMsMax, 'wallMs exceeds 48 bits', { wallMs: s.wallMs });
-  assert(s.counter >= 0 && s.counter <= stampCounterMax, 'counter exceeds 16 bits', { counter: s.counter });
+  if (!(s.wallMs >= 0 && s.wallMs <= stampWallMsMax && s.counter >= 0 && s.counter <= stampCounterMax))
+    assert(false, 'wallMs exceeds 48 bits, or counter exceeds 16 bits', { wallMs: s.wallMs, counter: s.counter });
   w.u48(s.wallMs).u16(s.counter).u48(s.replica);
 }
 
@@ -50,23 +50,22 @@ export function decodeStamp(r: ByteReader): Stamp {
 
 /** 28 lower-case hex digits that sort like {@link compareStamps}: what users see as `version`. */
 export function stampToText(s: Stamp): string {
-  return wallText(s.wallMs) + hex(s.counter, 4) + replicaText(s.replica);
+  putHex(Math.floor(s.wallMs / 2 ** 24), 0, 6);
+  putHex(s.wallMs & 0xff_ffff, 6, 12);
+  putHex(s.counter, 12, 16);
+  putHex(Math.floor(s.replica / 2 ** 24), 16, 22);
+  putHex(s.replica & 0xff_ffff, 22, 28);
+  return String.fromCharCode(...units);
 }
 
-const wallText = remembering12();
-const replicaText = remembering12();
+/** The text that is being made. Every response has a version, and `toString(16)` of a 48-bit number is slow. */
+const units: number[] = Array.from({ length: 2 * stampBytes }, () => 0);
 
-/** Twelve hex digits. Stamps of one batch mostly share their millisecond and their replica, so the text of the last number is kept. */
-export function remembering12(): (value: number) => string {
-  let last = -1;
-  let text = '';
-  return (value) => {
-    if (value !== last) {
-      text = hex(value, 12);
-      last = value;
-    }
-    return text;
-  };
+function putHex(value: number, start: number, end: number): void {
+  for (let at = end - 1, rest = value; at >= start; at--, rest >>>= 4) {
+    const digit = rest & 15;
+    units[at] = digit + (digit < 10 ? 0x30 : 0x57);
+  }
 }
 
 /** Inverse of {@link stampToText}; null for anything else. */
@@ -98,7 +97,8 @@ function hexNumber(text: string, start: number, end: number): number {
  * A `nowMs` with a fraction, before 1970 or past 48 bits is brought into range: a broken clock must not stop a node.
  */
 export function stampAfter(floor: Stamp, nowMs: number, replica: ReplicaId): Stamp {
-  assert(!Number.isNaN(nowMs) && replica >= 0 && replica <= replicaIdMax, 'bad clock reading', { nowMs, replica });
+  if (Number.isNaN(nowMs) || !(replica >= 0 && replica <= replicaIdMax))
+    assert(false, 'bad clock reading', { nowMs, replica });
   const wallMs = Math.min(Math.max(Math.floor(nowMs), 0), stampWallMsMax);
   if (wallMs > floor.wallMs) return { wallMs, counter: 0, replica };
   if (floor.counter < stampCounterMax) return { wallMs: floor.wallMs, counter: floor.counter + 1, replica };
@@ -120,8 +120,4 @@ export function clampStamp(stamp: Stamp, limitMs: number, floor: Stamp | null): 
   const clamped = stamp.wallMs <= limit ? stamp : { wallMs: limit, counter: 0, replica: stamp.replica };
   if (floor === null || compareStamps(clamped, floor) > 0) return clamped;
   return stampAfter(floor, 0, stamp.replica);
-}
-
-function hex(value: number, digits: number): string {
-  return value.toString(16).padStart(digits, '0');
 }

@@ -71,6 +71,8 @@ export interface Home {
   readonly region: string;
   /** The log has ended, or its region was evicted: nothing more comes of it. */
   isGone(log: ReplicaId): boolean;
+  /** The log is gone only because its region was evicted, and that region may rejoin. Absent: none does. */
+  mayReturn?(log: ReplicaId): boolean;
 }
 
 /** What a replica knows of a part that arrives: its own, and every dot that it has applied, of any key. */

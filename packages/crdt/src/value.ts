@@ -54,8 +54,9 @@ export function mergeValues(a: Value, b: Value): MergeResult {
 
 /** The part of one type, hidden or deleted as it may be. */
 export function partOf<T extends ValueType>(value: Value | null, type: T): Extract<Part, { type: T }> | null {
-  const part = value?.parts.find((candidate) => candidate.type === type);
-  return (part as Extract<Part, { type: T }> | undefined) ?? null;
+  if (value === null) return null;
+  for (const part of value.parts) if (part.type === type) return part as Extract<Part, { type: T }>;
+  return null;
 }
 
 /** True if the part is there for users, be it empty; false if it is what a delete left behind. */

@@ -1,13 +1,11 @@
 import { DecodeError } from '@skerry/base';
+import { closeWithReason, Keepalive } from '@skerry/sockets';
 import type { RawData, WebSocket } from 'ws';
 import type { LinkCounters } from './counters.ts';
 import { checkMessage, encodeMessage, frameHeaderBytes, framesOf } from './framing.ts';
-import { closeReason, linkCloseCode, type LinkHello } from './hello.ts';
+import type { LinkHello } from './hello.ts';
 import type { DirectLinkLimits } from './limits.ts';
-import { Wire } from './wire.ts';
 
-/** How long the other side may take to answer a close. */
-const closeMsMax = 500;
 /** Frames are put together up to this size: what is behind a message on a slow line waits for all of it. */
 const messageBytes = 32 * 1_024;
 
@@ -24,23 +22,20 @@ export interface LinkConnectionOptions {
 }
 
 /**
- * A WebSocket between two nodes of two regions, after the handshake. Frames that are sent in one turn go out in one
- * message, as long as that stays small. Each side pings when it has said nothing else for a while, so silence is death; pings
- * are not answered, since an answer behind megabytes of entries on a narrow line would come too late.
+ * A WebSocket between nodes of two regions, after the handshake. Small frames of one turn share a message. Both sides ping and neither
+ * responds, because a pong behind megabytes of entries on a slow link would come too late.
  */
 export class LinkConnection {
   readonly hello: LinkHello;
   readonly url: string | null;
-  readonly startedAtMs: number = performance.now();
   readonly #socket: WebSocket;
-  readonly #wire: Wire;
+  readonly #keepalive: Keepalive;
   readonly #options: LinkConnectionOptions;
   /** The largest frame that both sides take. */
   readonly frameBytesMax: number;
   #frames: Uint8Array[] = [];
   #frameBytes = 0;
   #flushScheduled = false;
-  #saidAtMs: number = this.startedAtMs;
   #ended = false;
   #closed: () => void = () => {};
   /** Resolves when the socket is closed. */
@@ -48,7 +43,8 @@ export class LinkConnection {
 
   constructor(socket: WebSocket, options: LinkConnectionOptions) {
     this.#socket = socket;
-    this.#wire = new Wire(socket);
+    const onDead = (silentMs: number): void => this.terminate(`nothing was received for ${Math.round(silentMs)} ms`);
+    this.#keepalive = new Keepalive(socket, { limits: options.limits, onDead });
     this.#options = options;
     this.hello = options.hello;
     this.url = options.url;
@@ -57,7 +53,7 @@ export class LinkConnection {
       this.#closed = resolve;
     });
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
-    socket.on('ping', () => this.#wire.heard());
+    socket.on('ping', () => this.#keepalive.received());
     socket.on('close', (code, reason) => {
       this.#end(reason.length > 0 ? `reported by the peer: ${reason.toString()}` : `the connection closed (${code})`);
       this.#closed();
@@ -93,28 +89,14 @@ export class LinkConnection {
     return true;
   }
 
-  /** Called every now and then: pings, or finds that the connection is dead, if it `mayEnd`. */
-  check(nowMs: number, mayEnd: boolean): void {
-    const { pingMs, deadMs } = this.#options.limits;
-    const silentMs = this.#wire.silentMs(nowMs);
-    if (silentMs > deadMs && mayEnd) {
-      this.#end(`nothing was received for ${Math.round(silentMs)} ms`);
-      this.#socket.terminate();
-    } else if (nowMs - this.#saidAtMs > pingMs) {
-      this.#saidAtMs = nowMs;
-      this.#socket.ping();
-    }
-  }
-
   /** Sends what was taken, then closes; the end is reported at once. */
   close(code: string, detail: string): void {
     this.#flush();
     this.#end(`${code}: ${detail}`, 0);
-    this.#socket.close(linkCloseCode, closeReason(code, detail));
-    setTimeout(() => this.#socket.terminate(), closeMsMax).unref();
+    closeWithReason(this.#socket, code, detail);
   }
 
-  /** Without a word. */
+  /** Closes without telling the other side why. */
   terminate(reason: string): void {
     this.#end(reason);
     this.#socket.terminate();
@@ -129,13 +111,12 @@ export class LinkConnection {
     counters.bytesSent += message.length;
     this.#frames = [];
     this.#frameBytes = 0;
-    this.#saidAtMs = performance.now();
     this.#socket.send(message);
   }
 
   #receive(data: RawData, isBinary: boolean): void {
     if (this.#ended) return;
-    this.#wire.heard();
+    this.#keepalive.received();
     const { counters, onFrame } = this.#options;
     try {
       if (!isBinary || !Buffer.isBuffer(data)) throw new DecodeError('messages between regions must be binary');
@@ -158,6 +139,7 @@ export class LinkConnection {
   #end(reason: string, bytesLost: number = this.unsentBytes): void {
     if (this.#ended) return;
     this.#ended = true;
+    this.#keepalive.stop();
     this.#options.counters.bytesLost += bytesLost;
     this.#frames = [];
     this.#frameBytes = 0;

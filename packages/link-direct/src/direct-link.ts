@@ -32,8 +32,6 @@ export interface DirectLinkOptions {
   readonly note?: (fields: Readonly<Record<string, unknown>>, text: string) => void;
 }
 
-/** How often connections are looked at. A ping and a death are late by as much. */
-const checkMs = 150;
 /** Whoever invents names cannot fill the log with them. */
 const strangersToldMax = 100;
 
@@ -57,9 +55,6 @@ export class DirectLink implements RegionLink {
   /** Why nodes were refused that did not prove who they are. */
   readonly #strangers: Set<string> = new Set();
   readonly #server: WebSocketServer;
-  /** Runs from the first region on: a node of one region alone is not woken up for nothing. */
-  #checker: NodeJS.Timeout | undefined;
-  #checkedAtMs = 0;
   #closed: Promise<void> | null = null;
 
   constructor(options: DirectLinkOptions) {
@@ -155,12 +150,10 @@ export class DirectLink implements RegionLink {
   /** Ends everything without a word, as a crash would. */
   terminate(): void {
     this.#closed ??= Promise.resolve();
-    clearInterval(this.#checker);
     for (const remote of this.#regions.values()) remote.terminate();
   }
 
   async #close(): Promise<void> {
-    clearInterval(this.#checker);
     await Promise.all(
       [...this.#regions.values()].map((remote) => remote.close('STOPPING', 'the node is shutting down')),
     );
@@ -183,10 +176,6 @@ export class DirectLink implements RegionLink {
     });
     if (this.#cut.has(region)) remote.cut();
     this.#regions.set(region, remote);
-    if (this.#checker === undefined) {
-      this.#checkedAtMs = performance.now();
-      this.#checker = setInterval(() => this.#check(), checkMs);
-    }
     return remote;
   }
 
@@ -242,15 +231,6 @@ export class DirectLink implements RegionLink {
       this.#toldUp.add(region);
       events.regionUp(region);
     }
-  }
-
-  #check(): void {
-    const nowMs = performance.now();
-    // After a pause of this process, what the others sent meanwhile has not been read yet: nobody is dead before the next time.
-    // They are pinged all the same, or a node that is busy for long would say nothing at all.
-    const paused = nowMs - this.#checkedAtMs > 2 * checkMs;
-    this.#checkedAtMs = nowMs;
-    for (const remote of this.#regions.values()) remote.check(nowMs, !paused);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { isName, utf8Encode, type NodeId, type RegionId } from '@skerry/base';
+import { isName, type NodeId, type RegionId } from '@skerry/base';
 
 /** Raised with every change of the hello or of the layout of messages. Both sides must have the same one. */
 export const linkProtocolVersion = 5;
@@ -81,16 +81,6 @@ export function readRefusal(headers: IncomingHttpHeaders, status: number): LinkR
     code: text.slice(0, at) as LinkRefusalCode,
     detail: `reported by the peer: ${printable(text.slice(at + 2))}`,
   };
-}
-
-/** WebSocket close code of every end that has a reason of this package; the reason is `CODE: detail`. */
-export const linkCloseCode = 4_000;
-
-/** A close reason: at most 123 bytes of UTF-8 (RFC 6455, section 5.5.1). */
-export function closeReason(code: string, detail: string): string {
-  let reason = `${code}: ${detail}`;
-  while (utf8Encode(reason).length > 123) reason = reason.slice(0, -1);
-  return reason;
 }
 
 function parseObject(text: string | string[] | undefined): Record<string, unknown> | null {

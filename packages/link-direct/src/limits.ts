@@ -12,7 +12,7 @@ export interface DirectLinkLimits {
   readonly pingMs: number;
   /** A connection on which nothing came for this long is dead. At least three times `pingMs`. */
   readonly deadMs: number;
-  /** How long one contact may take to connect and greet, in the first round. */
+  /** How long one contact may take to connect and greet. It doubles each time that it expires, up to eight times this value. */
   readonly handshakeMs: number;
   /** First and longest pause after all contacts of a region were tried; each is drawn at random from its upper half. */
   readonly redialMsMin: number;

@@ -1,10 +1,18 @@
 import type { Random, RegionId } from '@skerry/base';
-import type { LiveCertificates } from '@skerry/sockets';
+import { Dialer, problemWith, proofOf, type Dialed, type LiveCertificates } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { LinkConnection } from './connection.ts';
 import type { LinkCounters } from './counters.ts';
-import { RegionDialler } from './dialler.ts';
-import type { LinkHello, LinkRefusal } from './hello.ts';
+import { frameHeaderBytes } from './framing.ts';
+import {
+  helloHeader,
+  linkPath,
+  readHello,
+  readRefusal,
+  wantedHeader,
+  type LinkHello,
+  type LinkRefusal,
+} from './hello.ts';
 import type { DirectLinkLimits } from './limits.ts';
 
 export interface RemoteRegionOptions {
@@ -29,7 +37,7 @@ export interface RemoteRegionOptions {
 export class RemoteRegion {
   readonly region: RegionId;
   readonly #options: RemoteRegionOptions;
-  readonly #dialler: RegionDialler;
+  readonly #dialer: Dialer;
   #dialled: LinkConnection | null = null;
   /** By the name of the node that dialled, which has one connection at a time: a second one replaces the first. */
   readonly #accepted: Map<string, LinkConnection> = new Map();
@@ -42,10 +50,17 @@ export class RemoteRegion {
   constructor(options: RemoteRegionOptions) {
     this.#options = options;
     this.region = options.region;
-    this.#dialler = new RegionDialler({
+    const headers = { [helloHeader]: JSON.stringify(options.own), [wantedHeader]: options.region };
+    this.#dialer = new Dialer({
       ...options,
-      onOpen: (socket, hello, url) => this.#opened(socket, hello, url),
-      onRefused: (url, refusal) => this.#refused(url, refusal),
+      path: linkPath,
+      socketOptions: () => ({ headers, maxPayload: options.limits.frameBytesMax + frameHeaderBytes }),
+      onOpen: (dialed) => this.#opened(dialed),
+      onFailure: ({ url, reason, refusal }) =>
+        this.#refused(
+          url,
+          refusal ? readRefusal(refusal.headers, refusal.statusCode ?? 0) : { code: 'UNREACHABLE', detail: reason },
+        ),
     });
   }
 
@@ -67,7 +82,7 @@ export class RemoteRegion {
   }
 
   setContacts(urls: readonly string[]): void {
-    this.#dialler.setContacts(urls);
+    this.#dialer.setAddresses(urls);
     const { url } = this.#dialled ?? {};
     if (typeof url === 'string' && !urls.includes(url))
       this.#dialled?.close('MOVED', 'the address is no longer listed for the region');
@@ -104,34 +119,30 @@ export class RemoteRegion {
 
   cut(): void {
     this.#cut = true;
-    this.#dialler.stop();
+    this.#dialer.abort();
     for (const connection of this.connections) connection.terminate('disconnected by fault injection');
   }
 
   heal(): void {
     if (!this.#cut) return;
     this.#cut = false;
-    this.#dialler.reset();
+    this.#dialer.reset();
     this.#resume();
-  }
-
-  check(nowMs: number, mayEnd: boolean): void {
-    for (const connection of this.connections) connection.check(nowMs, mayEnd);
   }
 
   /** Resolves when all connections are closed. */
   async close(code: string, detail: string): Promise<void> {
     this.#stopped = true;
-    this.#dialler.stop();
+    this.#dialer.abort();
     const { connections } = this;
     for (const connection of connections) connection.close(code, detail);
     await Promise.all(connections.map(({ closed }) => closed));
   }
 
-  /** Without a word. */
+  /** Closes all connections without telling the other side why. */
   terminate(): void {
     this.#stopped = true;
-    this.#dialler.stop();
+    this.#dialer.abort();
     for (const connection of this.connections) connection.terminate('closed by this node');
   }
 
@@ -147,12 +158,29 @@ export class RemoteRegion {
     });
   }
 
-  #opened(socket: WebSocket, hello: LinkHello, url: string): void {
+  /** Checks that the node that responded belongs to this region. */
+  #identify({ headers, socket }: Dialed['response']): LinkHello | LinkRefusal {
+    const hello = readHello(headers, this.#options.own);
+    if ('code' in hello) return hello;
+    const problem = this.#options.certificates === null ? null : problemWith(proofOf(socket), hello);
+    if (problem !== null) return { code: 'WRONG_CERTIFICATE', detail: problem };
+    if (hello.region === this.region) return hello;
+    return { code: 'WRONG_REGION', detail: `the address belongs to region ${hello.region}` };
+  }
+
+  #opened({ socket, url, response }: Dialed): boolean {
+    const hello = this.#identify(response);
+    if ('code' in hello) {
+      socket.terminate();
+      this.#refused(url, hello);
+      return false;
+    }
     this.#noted.clear();
     this.#dialled = this.#connect(socket, hello, url);
     this.#sender ??= this.#dialled;
     this.#options.note({ region: this.region, node: hello.node, url }, 'connected to a region');
     this.#options.onChange(this);
+    return true;
   }
 
   #ended(connection: LinkConnection, reason: string): void {
@@ -171,7 +199,7 @@ export class RemoteRegion {
   }
 
   #resume(): void {
-    if (this.#dialled === null && !this.#cut && !this.#stopped) this.#dialler.resume();
+    if (this.#dialled === null && !this.#cut && !this.#stopped) this.#dialer.resume();
   }
 
   #refused(url: string, { code, detail }: LinkRefusal): void {

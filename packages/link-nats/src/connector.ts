@@ -1,14 +1,27 @@
-import { connect, type NatsConnection, type ConnectionOptions } from '@nats-io/transport-node';
-import { Backoff, Pause } from './backoff.ts';
+import { PermissionViolationError, type NatsConnection, type ConnectionOptions } from '@nats-io/transport-node';
+import { Pause, retryBackoff } from './retry.ts';
 import { reasonOf, type LinkContext } from './context.ts';
+import { readCredentials } from './credentials.ts';
+import { NatsDialer } from './dialer.ts';
+import { LinkError } from './link-error.ts';
 import { refusalOf } from './refusal.ts';
 import { connectionTo, withoutCredentials, type NatsTls } from './server-address.ts';
+
+export interface ConnectorOptions {
+  readonly servers: readonly string[];
+  readonly tls: () => NatsTls | null;
+  readonly credentialsFile: string | null;
+}
 
 export interface ConnectorEvents {
   up(connection: NatsConnection): void;
   /** The connection that came up last is gone. */
   down(): void;
+  /** The server dropped a message, because the user may not publish to its subject. */
+  publishDenied(subject: string): void;
 }
+
+type Ending = 'closed' | 'denied';
 
 /** After two pings without an answer, or a byte of anything else, a server hangs: it is left in 2 to 3 s. */
 const serverPingMs = 1000;
@@ -22,8 +35,9 @@ const dialTimeoutMs = 3000;
  */
 export class Connector {
   readonly #context: LinkContext;
-  readonly #servers: readonly string[];
-  readonly #tls: () => NatsTls | null;
+  readonly #options: ConnectorOptions;
+  readonly #dialer = new NatsDialer();
+  readonly #error: LinkError;
   readonly #events: ConnectorEvents;
   readonly #pause = new Pause();
   readonly #done: Promise<void>;
@@ -32,18 +46,19 @@ export class Connector {
   #current: NatsConnection | null = null;
   #closed = false;
 
-  constructor(
-    context: LinkContext,
-    { servers, tls }: { readonly servers: readonly string[]; readonly tls: () => NatsTls | null },
-    events: ConnectorEvents,
-  ) {
+  constructor(context: LinkContext, options: ConnectorOptions, events: ConnectorEvents) {
     this.#context = context;
-    this.#servers = servers;
-    this.#tls = tls;
+    this.#options = options;
     this.#events = events;
-    // The nodes of a region shall not all lean on one server.
-    this.#index = Math.floor(Math.random() * servers.length);
+    this.#error = new LinkError(context);
+    // A random start spreads the nodes of a region over the servers.
+    this.#index = Math.floor(Math.random() * options.servers.length);
     this.#done = this.#run();
+  }
+
+  /** Why connecting fails, or which permission is missing; null if there is no such error. */
+  get error(): string | null {
+    return this.#error.current;
   }
 
   async close(): Promise<void> {
@@ -54,73 +69,77 @@ export class Connector {
   }
 
   async #run(): Promise<void> {
-    const { timing, counters, logger } = this.#context;
-    const backoff = new Backoff({ minMs: timing.retryMsMin, maxMs: timing.retryMsMax });
-    const reported = new Set<string>();
+    const { servers } = this.#options;
+    const backoff = retryBackoff(this.#context.timing);
     while (!this.#closed) {
-      const server = this.#servers[this.#index++ % this.#servers.length] ?? '';
+      const server = servers[this.#index++ % servers.length] ?? '';
       try {
-        const connection = await connect(this.#options(server));
-        counters.connects_total++;
-        backoff.reset();
-        reported.clear();
-        await this.#serve(connection);
+        const connection = await this.#dialer.dial(this.#connectionOptions(server));
+        this.#context.counters.connects_total++;
+        this.#error.connected();
+        if ((await this.#serve(connection)) === 'closed') backoff.reset();
       } catch (error) {
-        counters.connect_failures_total++;
-        // One line per outage and reason, not per attempt.
-        const reason = refusalOf(error, server);
-        if (!reported.has(reason))
-          logger.warn({ reason, server: withoutCredentials(server) }, 'cannot connect to NATS; retrying');
-        reported.add(reason);
+        this.#error.connectFailed(withoutCredentials(server), refusalOf(error, server));
       }
-      // Only once all were tried.
-      if (!this.#closed && this.#index % this.#servers.length === 0) await this.#pause.wait(backoff.nextMs());
+      // Pause only after trying every server.
+      if (!this.#closed && this.#index % servers.length === 0) await this.#pause.wait(backoff.nextMs());
     }
   }
 
-  /** Until the connection ends. */
-  async #serve(connection: NatsConnection): Promise<void> {
-    if (this.#closed) return connection.close();
+  /** Resolves when the connection has ended. */
+  async #serve(connection: NatsConnection): Promise<Ending> {
+    if (this.#closed) return connection.close().then(() => 'closed');
+    const { logger } = this.#context;
     this.#current = connection;
-    this.#context.logger.info({ server: connection.getServer() }, 'connected to NATS');
+    logger.info({ server: connection.getServer() }, 'connected to NATS');
+    let ending = 'closed' as Ending;
+    void this.#watch(connection, (why) => {
+      ending = why;
+      connection.close().catch(() => {});
+    });
     this.#events.up(connection);
-    void leaveWhenSilent(connection);
     const error = await connection.closed();
     this.#current = null;
     this.#events.down();
-    if (!this.#closed) {
-      this.#context.logger.warn(
-        { reason: error === undefined ? 'closed' : reasonOf(error) },
-        'lost the connection to NATS',
-      );
+    if (!this.#closed && ending === 'closed')
+      logger.warn({ reason: error === undefined ? 'closed' : reasonOf(error) }, 'lost the connection to NATS');
+    return ending;
+  }
+
+  /** Ends the connection when its server hangs, or denies a subscription, which only a new connection can restore. */
+  async #watch(connection: NatsConnection, end: (why: Ending) => void): Promise<void> {
+    let [silentPings, inBytes] = [0, 0];
+    for await (const status of connection.status()) {
+      if (status.type === 'error' && status.error instanceof PermissionViolationError) {
+        this.#error.denied(status.error);
+        if (status.error.operation === 'publish') this.#events.publishDenied(status.error.subject);
+        else end('denied');
+      } else if (status.type === 'ping') {
+        const now = connection.stats().inBytes;
+        // `pendingPings` includes the ping that was just sent.
+        silentPings = status.pendingPings > 1 && now === inBytes ? silentPings + 1 : 0;
+        inBytes = now;
+        if (silentPings >= silentPingsMax) end('closed');
+      }
     }
   }
 
-  #options(server: string): ConnectionOptions {
+  #connectionOptions(server: string): ConnectionOptions {
+    const { names, region } = this.#context;
+    const { tls, credentialsFile } = this.#options;
     return {
-      ...connectionTo(server, this.#tls()),
-      name: `skerry ${this.#context.region}`,
+      ...connectionTo(server, tls()),
+      ...(credentialsFile === null ? {} : { authenticator: readCredentials(credentialsFile) }),
+      name: `skerry ${region}`,
+      inboxPrefix: names.inbox(region),
       reconnect: false,
       noEcho: false,
       timeout: dialTimeoutMs,
       ignoreClusterUpdates: true,
       pingInterval: serverPingMs,
-      // The library counts answers alone, which may stand behind megabytes on a slow line; and of a server that hangs it waits
-      // until that has taken all that is still to be sent, which is for ever.
+      // The library counts only pongs, which can be queued behind megabytes on a slow link. It also waits forever for a hung
+      // server to take the unsent data.
       maxPingOut: Number.MAX_SAFE_INTEGER,
     };
-  }
-}
-
-/** The library tells of each ping that it sends. */
-async function leaveWhenSilent(connection: NatsConnection): Promise<void> {
-  let [silentPings, inBytes] = [0, 0];
-  for await (const status of connection.status()) {
-    if (status.type !== 'ping') continue;
-    const now = connection.stats().inBytes;
-    // This ping is counted, too.
-    silentPings = status.pendingPings > 1 && now === inBytes ? silentPings + 1 : 0;
-    inBytes = now;
-    if (silentPings >= silentPingsMax) connection.close().catch(() => {});
   }
 }

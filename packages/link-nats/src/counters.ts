@@ -3,6 +3,8 @@ export interface LinkCounters {
   connects_total: number;
   /** Attempts to connect that failed. */
   connect_failures_total: number;
+  /** Messages and subscriptions that the server denied. */
+  permission_errors_total: number;
   frames_sent_total: number;
   frames_received_total: number;
   /** Not sent: no connection, or the region is not known. */
@@ -38,6 +40,7 @@ export function newCounters(): LinkCounters {
   return {
     connects_total: 0,
     connect_failures_total: 0,
+    permission_errors_total: 0,
     frames_sent_total: 0,
     frames_received_total: 0,
     frames_dropped_unreachable_total: 0,

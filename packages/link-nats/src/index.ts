@@ -1,3 +1,4 @@
 export { NatsLink, type NatsLinkOptions } from './link.ts';
+export { readCredentials } from './credentials.ts';
 export type { LinkLogger } from './context.ts';
 export { defaultNatsLinkLimits, defaultNatsLinkTiming, type NatsLinkLimits, type NatsLinkTiming } from './limits.ts';

@@ -21,8 +21,8 @@ export interface NatsLinkLimits {
   readonly streamBytesMax: number;
   /** The stream of this region: older messages go. */
   readonly streamAgeMsMax: number;
-  /** How long the stream knows a message again. */
-  readonly duplicateWindowMs: number;
+  /** How long the stream detects duplicates. With null the server chooses: two minutes, or its own limit if that is lower. */
+  readonly duplicateWindowMs: number | null;
   /** Copies of this region's stream inside its NATS cluster: 1, or 3 or 5 on as many servers. */
   readonly streamReplicas: number;
 }
@@ -39,7 +39,7 @@ export const defaultNatsLinkLimits: NatsLinkLimits = {
   readWindowBytesMax: 16 * mib,
   streamBytesMax: 1024 * mib,
   streamAgeMsMax: 24 * 60 * 60 * 1000,
-  duplicateWindowMs: 2 * 60 * 1000,
+  duplicateWindowMs: null,
   streamReplicas: 1,
 };
 
@@ -91,6 +91,7 @@ export function readWindowOf(
 
 export function checkLimits(limits: NatsLinkLimits): void {
   for (const [name, value] of Object.entries(limits)) {
+    if (value === null) continue;
     assert(Number.isSafeInteger(value) && value > 0, 'a limit of the link is not a positive integer', { name, value });
   }
   const { partBytesMax, bytesMax, unsentBytesMax, publishQueueBytesMax } = limits;

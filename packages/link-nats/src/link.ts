@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { assert, type NodeId, type RegionId } from '@skerry/base';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -17,7 +18,8 @@ import { addressKey, type LogAddress } from './log/message.ts';
 import { LogPublisher } from './log/publisher.ts';
 import { LogReader } from './log/reader.ts';
 import { Names } from './names.ts';
-import type { NatsTls } from './server-address.ts';
+import { withoutCredentials, type NatsTls } from './server-address.ts';
+import { retryBackoff } from './retry.ts';
 
 export interface NatsLinkOptions {
   /** Name of the system of regions: links of other clusters on the same NATS are not heard. */
@@ -33,6 +35,8 @@ export interface NatsLinkOptions {
   readonly servers: readonly string[];
   /** For `tls://`: certificates in PEM, asked for with each connection; the authorities beside those that Node knows. */
   readonly tls?: () => NatsTls | null;
+  /** A `.creds` file, or a file with an NKey seed. Each connection reads it again. */
+  readonly credentialsFile?: string | null;
   readonly events: LinkEvents;
   readonly log?: LinkLogger;
   readonly limits?: Partial<NatsLinkLimits>;
@@ -51,6 +55,7 @@ const silent: LinkLogger = { info: () => {}, warn: () => {} };
 export class NatsLink implements RegionLink {
   readonly log: LinkLog;
   readonly #context: LinkContext;
+  readonly #servers: readonly string[];
   readonly #domains: Readonly<Record<string, string>>;
   readonly #channel: FrameChannel;
   readonly #publisher: LogPublisher;
@@ -64,6 +69,7 @@ export class NatsLink implements RegionLink {
     const limits = { ...defaultNatsLinkLimits, ...options.limits };
     checkLimits(limits);
     this.#domains = options.domains ?? {};
+    this.#servers = options.servers.map(withoutCredentials);
     this.#context = {
       names: new Names(options.cluster),
       region: options.region,
@@ -82,10 +88,11 @@ export class NatsLink implements RegionLink {
     };
     this.#connector = new Connector(
       this.#context,
-      { servers: options.servers, tls: options.tls ?? (() => null) },
+      { servers: options.servers, tls: options.tls ?? (() => null), credentialsFile: options.credentialsFile ?? null },
       {
         up: (connection) => void this.#attach(connection),
         down: () => this.#detach(),
+        publishDenied: (subject) => this.#channel.publishDenied(subject),
       },
     );
   }
@@ -121,9 +128,19 @@ export class NatsLink implements RegionLink {
     };
   }
 
+  /** The configured servers, without credentials, and whether the link is connected to one of them. */
+  status(): { readonly servers: readonly string[]; readonly connected: boolean } {
+    return { servers: this.#servers, connected: this.#connection !== null };
+  }
+
   /** The node that frames for the region go to; null: any node of it, or the region is down. */
   via(region: RegionId): string | null {
     return this.#channel.contactOf(region);
+  }
+
+  /** Why connecting fails, or which permission is missing; null if there is no such error. */
+  error(): string | null {
+    return this.#connector.error;
   }
 
   /** Ends it without a word, as a crash would. */
@@ -164,10 +181,21 @@ export class NatsLink implements RegionLink {
     const domain = await domainOf(connection, this.#context);
     if (this.#closed || connection.isClosed()) return;
     this.#connection = connection;
-    this.#channel.attach(connection, domain);
+    this.#channel.attach(connection, domain ?? null);
     this.#publisher.attach(connection);
     for (const { address, reader } of this.#readers.values()) {
       if (!this.#channel.isCut(address.region)) reader.attach(connection);
+    }
+    if (domain === undefined) await this.#findDomain(connection);
+  }
+
+  /** Other regions cannot read this region's stream until they learn its domain. */
+  async #findDomain(connection: NatsConnection): Promise<void> {
+    const backoff = retryBackoff(this.#context.timing);
+    while (this.#connection === connection) {
+      await delay(backoff.nextMs(), undefined, { ref: false });
+      const domain = await domainOf(connection, this.#context);
+      if (domain !== undefined && this.#connection === connection) return this.#channel.setDomain(domain);
     }
   }
 
@@ -210,13 +238,13 @@ export class NatsLink implements RegionLink {
   }
 }
 
-/** The JetStream domain that this connection's server belongs to or reaches; null: none, or no JetStream. */
-async function domainOf(connection: NatsConnection, { timing }: LinkContext): Promise<string | null> {
+/** The JetStream domain that this connection's server belongs to or reaches: null if it has none, undefined if the request failed. */
+async function domainOf(connection: NatsConnection, { timing }: LinkContext): Promise<string | null | undefined> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: timing.requestTimeoutMs });
     const { domain } = await manager.getAccountInfo();
     return domain ?? null;
   } catch {
-    return null;
+    return undefined;
   }
 }

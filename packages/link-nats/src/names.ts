@@ -38,6 +38,18 @@ export class Names {
     return `${this.#root}.node.${token(region)}.${link}`;
   }
 
+  /** The prefix of reply subjects. NATS's default, `_INBOX`, would need a permission outside our own prefix. */
+  inbox(region: RegionId): string {
+    return this.node(region, 'inbox');
+  }
+
+  /** Whether the subject carries frames, pings or replies to nodes of the region. */
+  leadsTo(subject: string, region: RegionId): boolean {
+    return (
+      subject === this.frames(region) || subject === this.ping(region) || subject.startsWith(this.node(region, ''))
+    );
+  }
+
   /** The stream of everything that this region committed first. */
   stream(region: RegionId): string {
     return `SKERRY_${this.#cluster}_${token(region)}`;

@@ -1,4 +1,6 @@
+import { TimeoutError } from '@nats-io/transport-node';
 import { reasonOf } from './context.ts';
+import { isSilentClose } from './dialer.ts';
 
 const unknownAuthority: ReadonlySet<string> = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -18,5 +20,7 @@ export function refusalOf(error: unknown, server: string): string {
     return 'the NATS server does not trust the certificate of this node: check tlsCert';
   if (server.startsWith('tls:') && (code === 'ECONNRESET' || code === 'EPIPE'))
     return `the NATS server closed the connection, possibly because it does not trust the certificate of this node: check tlsCert (${reason})`;
+  if (error instanceof TimeoutError || isSilentClose(error))
+    return `the NATS server did not respond${server.startsWith('tls:') ? '' : '; if it has handshake_first, use tls://'}`;
   return reason;
 }

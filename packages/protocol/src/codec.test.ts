@@ -169,7 +169,7 @@ describe('a bad request in a good frame', () => {
       'an element more than is known',
       'UNKNOWN_FIELD',
       (wire) => {
-        wire.push(1);
+        wire.push(1, 1);
       },
     ],
     [

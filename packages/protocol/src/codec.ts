@@ -1,11 +1,14 @@
+import { ByteWriter } from '@skerry/base';
+import { hotAnswer, hotRequest, isHot, readHot, writeHot } from './hot-messages.ts';
 import { ProtocolError } from './protocol-error.ts';
 import { Refusal } from './layout.ts';
 import {
+  afterLayout,
   answerLayout,
   answerTag,
-  causalityLayout,
   clientControlLayout,
   operationLayout,
+  regionCountLayout,
   requestIdLayout,
   requestTag,
   serverControlLayout,
@@ -20,16 +23,20 @@ import {
   type ServerMessage,
 } from './messages.ts';
 import type { ControlOperation, Operation } from '@skerry/api';
-import { packWire, unpackWire, type Wire } from './wire.ts';
+import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wire.ts';
 
 /**
  * A frame is one binary WebSocket message that carries all messages of one turn of the event loop, in order. A message
  * is an array: its tag, then its fields by position. See docs/protocol.md. `bytes`: about how many it will take, where that is known.
  */
 export function encodeFrame(messages: readonly (ClientMessage | ServerMessage)[], bytes = 0): Uint8Array {
-  const wires: Wire[] = [];
-  for (const message of messages) wires.push(writeMessage(message));
-  return packWire(wires, bytes);
+  if (!messages.some(isHot)) return packWire(messages.map(writeMessage), bytes);
+  const writer = writeArrayHead(new ByteWriter(bytes), messages.length);
+  for (const message of messages) {
+    if (isHot(message)) writeHot(writer, message);
+    else writeWire(writer, writeMessage(message));
+  }
+  return writer.finish();
 }
 
 /**
@@ -41,18 +48,21 @@ export function decodeClientFrame(
   bytes: Uint8Array,
   frameBytesMax: number = frameBytesMaxDefault,
 ): (ClientMessage | RefusedRequest)[] {
-  return decodeFrame(bytes, frameBytesMax, (wire) =>
-    wire[0] === requestTag ? readRequest(wire) : clientControlLayout.read(wire),
-  );
+  return decodeFrame<ClientMessage | RefusedRequest>(bytes, frameBytesMax, {
+    hot: hotRequest,
+    other: (wire) => (wire[0] === requestTag ? readRequest(wire) : clientControlLayout.read(wire)),
+  });
 }
 
 /** What a server sent. Throws {@link ProtocolError} on anything else. Bytes are views of the frame. */
 export function decodeServerFrame(bytes: Uint8Array, frameBytesMax: number = Number.MAX_SAFE_INTEGER): ServerMessage[] {
-  return decodeFrame(bytes, frameBytesMax, (wire) => {
-    if (wire[0] !== answerTag) return serverControlLayout.read(wire);
-    if (wire.length !== 3) throw new Refusal('UNKNOWN_FIELD', `a response must have 3 elements, got ${wire.length}`);
-    return { kind: 'answer', requestId: requestIdLayout.read(wire[1]), answer: answerLayout.read(wire[2]) };
-  });
+  return decodeFrame(bytes, frameBytesMax, { hot: hotAnswer, other: readServerMessage });
+}
+
+function readServerMessage(wire: readonly Wire[]): ServerMessage {
+  if (wire[0] !== answerTag) return serverControlLayout.read(wire);
+  if (wire.length !== 3) throw new Refusal('UNKNOWN_FIELD', `a response must have 3 elements, got ${wire.length}`);
+  return { kind: 'answer', requestId: requestIdLayout.read(wire[1]), answer: answerLayout.read(wire[2]) };
 }
 
 /** Throws the error that a node would answer with, for an operation that it could not read. */
@@ -73,6 +83,7 @@ export function isWrite(operation: Operation | ControlOperation): boolean {
     case 'update':
     case 'swap':
     case 'txn':
+    case 'purge':
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke':
@@ -82,7 +93,7 @@ export function isWrite(operation: Operation | ControlOperation): boolean {
   }
 }
 
-/** True if the request may say what its session has seen elsewhere. */
+/** True if the request may carry a plain causality record in `after`. */
 export function isRead(operation: Operation | ControlOperation): boolean {
   switch (operation.kind) {
     case 'get':
@@ -95,38 +106,62 @@ export function isRead(operation: Operation | ControlOperation): boolean {
   }
 }
 
-function decodeFrame<T>(bytes: Uint8Array, frameBytesMax: number, read: (wire: readonly Wire[]) => T): T[] {
+interface MessageReaders<T> {
+  readonly hot: (reader: WireReader) => T | null;
+  readonly other: (wire: readonly Wire[]) => T;
+}
+
+function decodeFrame<T>(bytes: Uint8Array, frameBytesMax: number, { hot, other }: MessageReaders<T>): T[] {
   if (bytes.length > frameBytesMax)
     throw new ProtocolError(
       'FRAME_TOO_LARGE',
       `${bytes.length} bytes, the limit is ${frameBytesMax}; to allow more, raise clientLimits.frameBytesMax on the node`,
     );
-  const frame = unpackWire(bytes);
-  if (!Array.isArray(frame)) throw new ProtocolError('MALFORMED_FRAME', 'a frame must be an array of messages');
-  return frame.map((wire: Wire) => {
-    if (!Array.isArray(wire)) throw new ProtocolError('MALFORMED_FRAME', 'a message must be an array');
-    try {
-      return read(wire);
-    } catch (error) {
-      if (error instanceof Refusal) throw new ProtocolError('MALFORMED_FRAME', `${error.code}: ${error.message}`);
-      throw error;
-    }
-  });
+  const reader = new WireReader(bytes);
+  const count = reader.arrayHead();
+  if (count < 0) throw new ProtocolError('MALFORMED_FRAME', 'a frame must be an array of messages');
+  const messages: T[] = [];
+  while (messages.length < count) messages.push(readHot(reader, hot) ?? readOther(reader.value(1), other));
+  reader.end();
+  return messages;
+}
+
+function readOther<T>(wire: Wire, read: MessageReaders<T>['other']): T {
+  if (!Array.isArray(wire)) throw new ProtocolError('MALFORMED_FRAME', 'a message must be an array');
+  try {
+    return read(wire);
+  } catch (error) {
+    if (error instanceof Refusal) throw new ProtocolError('MALFORMED_FRAME', `${error.code}: ${error.message}`);
+    throw error;
+  }
 }
 
 function readRequest(wire: readonly Wire[]): RequestMessage | RefusedRequest {
   const requestId = requestIdLayout.read(wire[1]);
   try {
-    if (wire.length > 6) throw new Refusal('UNKNOWN_FIELD', `a request must have 6 elements, got ${wire.length}`);
+    if (wire.length > 7) throw new Refusal('UNKNOWN_FIELD', `a request must have 6 or 7 elements, got ${wire.length}`);
+    if (wire.length === 7) {
+      const regions = regionCountLayout.read(wire[6]);
+      const plain = readRequest(wire.slice(0, 6));
+      return plain.kind === 'request' ? { ...plain, regions } : plain;
+    }
     const timeoutMs = timeoutLayout.read(wire[2]);
     const operation = operationLayout.read(wire[4]);
     const write = isWrite(operation);
     if ((wire[3] !== null) !== write)
       throw new Refusal('BAD_REQUEST', write ? 'a write requires an id' : 'id is allowed only on writes');
-    const after = wire[5];
-    if (after !== null) {
-      if (!isRead(operation)) throw new Refusal('BAD_REQUEST', 'after is allowed only on reads');
-      return { kind: 'request', requestId, operation, timeoutMs, after: causalityLayout.read(after) };
+    if (wire[5] !== null) {
+      const after = afterLayout.read(wire[5]);
+      if (!('partitions' in after) && !isRead(operation))
+        throw new Refusal('BAD_REQUEST', 'a causality record is allowed only on reads');
+      return {
+        kind: 'request',
+        requestId,
+        operation,
+        timeoutMs,
+        after,
+        ...(write && { id: writeIdLayout.read(wire[3]) }),
+      };
     }
     if (!write) return { kind: 'request', requestId, operation, timeoutMs };
     return { kind: 'request', requestId, operation, id: writeIdLayout.read(wire[3]), timeoutMs };
@@ -138,26 +173,32 @@ function readRequest(wire: readonly Wire[]): RequestMessage | RefusedRequest {
 
 function writeMessage(message: ClientMessage | ServerMessage): Wire {
   switch (message.kind) {
-    case 'request':
-      return [
+    case 'request': {
+      const wire = [
         requestTag,
         message.requestId,
         message.timeoutMs,
         message.id === undefined ? null : writeIdLayout.write(message.id),
         operationLayout.write(message.operation),
-        message.after === undefined ? null : causalityLayout.write(message.after),
+        message.after === undefined ? null : afterLayout.write(message.after),
       ];
+      return message.regions === undefined ? wire : [...wire, regionCountLayout.write(message.regions)];
+    }
     case 'answer':
       return [answerTag, message.requestId, answerLayout.write(message.answer)];
     case 'hello':
     case 'cancel':
     case 'ping':
+    case 'dropped':
       return clientControlLayout.write(message);
     case 'welcome':
     case 'members':
     case 'seen':
     case 'goodbye':
     case 'pong':
+    case 'features':
+    case 'credit':
+    case 'rejected':
       return serverControlLayout.write(message);
   }
 }

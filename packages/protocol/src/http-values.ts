@@ -54,6 +54,8 @@ export interface HttpConflictsResponse {
   }[];
   /** Pass as `before` for what comes after; null: that was all. */
   readonly next: string | null;
+  /** The node had not applied everything that the session has seen. */
+  readonly behind?: true;
 }
 
 export interface HttpRegionsResponse {
@@ -175,6 +177,7 @@ export const httpConflictsResponseSchema: z.ZodType<HttpConflictsResponse> = z.s
     }),
   ),
   next: z.string().nullable(),
+  behind: z.literal(true).exactOptional(),
 });
 export const httpRegionsResponseSchema: z.ZodType<HttpRegionsResponse> = z.strictObject({
   regions: z.array(
@@ -194,6 +197,10 @@ export const httpRegionsResponseSchema: z.ZodType<HttpRegionsResponse> = z.stric
         }),
       ),
       clockOffsetMs: z.number().nullable(),
+      unconfirmed: z
+        .strictObject({ writes: z.int().min(0).nullable(), oldestMs: z.int().min(0).nullable() })
+        .exactOptional(),
+      synchronized: z.boolean().exactOptional(),
     }),
   ),
 });

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { errorCodes, type ErrorCode } from '@skerry/api';
 import { httpViewSchema, type HttpView } from './http-values.ts';
+import { httpTxnResultSchema, type HttpTxnResult } from './http-transactions.ts';
 import type { Outcome, ReceiptState } from '@skerry/api';
 
 /**
@@ -22,6 +23,13 @@ export interface HttpKeyResponse {
   readonly ticket?: string;
   /** Older than what the `Skerry-Session` of the request has seen, perhaps: it did not come here in time. */
   readonly behind?: true;
+  /** Of a local read: how long ago the node last heard from the leader, also in `Skerry-Staleness-Ms`. Absent if unknown. */
+  readonly stalenessMs?: number;
+  /** For a write with `regions`, the regions that have it. */
+  readonly replicatedTo?: readonly string[];
+  /** For the ticket of a transaction, as in the transaction's own response. */
+  readonly succeeded?: boolean;
+  readonly results?: readonly HttpTxnResult[];
   /** The region that gave the answer, also in the header `Skerry-Region` of every answer. */
   readonly region: string;
 }
@@ -48,6 +56,7 @@ export interface HttpListResponse {
   readonly timeout: boolean;
   /** As in {@link HttpKeyResponse}. */
   readonly behind?: true;
+  readonly stalenessMs?: number;
   readonly region: string;
 }
 
@@ -70,6 +79,7 @@ export interface HttpReceiptResponse {
   readonly reason?: string;
   readonly version: string | null;
   readonly timeout: boolean;
+  readonly replicatedTo?: readonly string[];
   readonly region: string;
 }
 
@@ -85,14 +95,20 @@ export interface HttpProblem {
   readonly ticket?: string;
   /** Of the keys under a prefix, so many were deleted before this. */
   readonly deleted?: number;
+  /** Both are set if a write with `regions` timed out after this region had committed it. */
+  readonly outcome?: 'applied';
+  readonly replicatedTo?: readonly string[];
   /** The region that refused. */
   readonly region?: string;
 }
 
 const base64 = z.literal('base64').exactOptional();
 const outcome = z.enum(['applied', 'refused', 'notApplied', 'undecided']);
+const errorCode = z.enum(errorCodes as [ErrorCode, ...ErrorCode[]]);
 const view = httpViewSchema.exactOptional();
+const stalenessMs = z.int().min(0).exactOptional();
 const behind = z.literal(true).exactOptional();
+const replicatedTo = z.array(z.string()).exactOptional();
 const entry = z.strictObject({
   key: z.string(),
   value: z.string().nullable(),
@@ -101,7 +117,7 @@ const entry = z.strictObject({
   version: z.string(),
 });
 
-export const httpKeyResponseSchema: z.ZodType<HttpKeyResponse> = z.strictObject({
+const keyResponse = z.strictObject({
   valid: z.boolean(),
   timeout: z.boolean(),
   value: z.string().nullable(),
@@ -112,7 +128,19 @@ export const httpKeyResponseSchema: z.ZodType<HttpKeyResponse> = z.strictObject(
   receipt: z.string().exactOptional(),
   ticket: z.string().exactOptional(),
   behind,
+  stalenessMs,
+  replicatedTo,
+  succeeded: z.boolean().exactOptional(),
+  results: z.array(httpTxnResultSchema).exactOptional(),
   region: z.string(),
+});
+export const httpKeyResponseSchema: z.ZodType<HttpKeyResponse> = keyResponse;
+/** `conflicts` is set if the conflict ledger has writes of the key, which a purge does not remove. */
+export const httpPurgeResponseSchema: z.ZodType = keyResponse.extend({ conflicts: z.literal(true).exactOptional() });
+/** `content` is null if the key does not exist. `contentError` replaces it if the node could not load the chunks. */
+export const httpDocumentResponseSchema: z.ZodType = keyResponse.extend({
+  content: z.looseObject({}).nullable().exactOptional(),
+  contentError: z.strictObject({ code: errorCode, detail: z.string() }).exactOptional(),
 });
 export const httpSwapBodySchema: z.ZodType<HttpSwapBody> = z.strictObject({
   newValue: z.string().nullable(),
@@ -124,6 +152,7 @@ export const httpListResponseSchema: z.ZodType<HttpListResponse> = z.strictObjec
   next: z.string().nullable(),
   timeout: z.boolean(),
   behind,
+  stalenessMs,
   region: z.string(),
 });
 export const httpDeletedResponseSchema: z.ZodType<HttpDeletedResponse> = z.strictObject({
@@ -141,6 +170,7 @@ export const httpReceiptResponseSchema: z.ZodType<HttpReceiptResponse> = z.stric
   reason: z.string().exactOptional(),
   version: z.string().nullable(),
   timeout: z.boolean(),
+  replicatedTo,
   region: z.string(),
 });
 export const httpProblemSchema: z.ZodType<HttpProblem> = z.strictObject({
@@ -148,10 +178,12 @@ export const httpProblemSchema: z.ZodType<HttpProblem> = z.strictObject({
   title: z.string(),
   status: z.int(),
   detail: z.string(),
-  code: z.enum(errorCodes as [ErrorCode, ...ErrorCode[]]),
+  code: errorCode,
   definite: z.boolean(),
   retry: z.enum(['no', 'sameNode', 'otherNode', 'later']),
   ticket: z.string().exactOptional(),
   deleted: z.int().min(0).exactOptional(),
+  outcome: z.literal('applied').exactOptional(),
+  replicatedTo,
   region: z.string().exactOptional(),
 });

@@ -7,6 +7,7 @@ export {
   type CancelMessage,
   type ClientLimits,
   type ClientMessage,
+  type CreditMessage,
   type GoodbyeMessage,
   type HelloMessage,
   type Member,
@@ -15,17 +16,28 @@ export {
   type PongMessage,
   type RefusedRequest,
   type RegionClients,
+  type RejectedMessage,
   type RequestId,
   type RequestMessage,
   type SeenMessage,
   type ServerMessage,
   type WelcomeMessage,
 } from './messages.ts';
+export {
+  afterFeature,
+  historyFeature,
+  regionsFeature,
+  knowsAddedFields,
+  nodeFeatures,
+  withoutAddedFields,
+} from './added-fields.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
+export { creditDefault, isRenewal, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';
 export { answerSchema, clientMessageSchema, jsonSchemaOf, operationSchema, serverMessageSchema } from './schemas.ts';
 export {
   httpDeletedResponseSchema,
+  httpDocumentResponseSchema,
   httpKeyResponseSchema,
   httpListResponseSchema,
   httpProblemSchema,
@@ -50,5 +62,17 @@ export {
   type HttpRegionsResponse,
   type HttpView,
 } from './http-values.ts';
+export {
+  httpLeaseBodySchema,
+  httpTxnBodySchema,
+  leaseHandlePattern,
+  leaseTtlMsMax,
+  type HttpCondition,
+  type HttpLeaseResponse,
+  type HttpTxnOperation,
+  type HttpTxnResponse,
+  type HttpTxnResult,
+} from './http-transactions.ts';
+export type { HttpChange, HttpHistoryResponse, HttpRollbackResponse } from './http-history.ts';
 export { httpFaces, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';

@@ -154,6 +154,11 @@ export function optional<T>(field: Field<T>): OptionalField<T> {
   return { ...field, name: `${field.name}, nil if absent`, optional: true };
 }
 
+/** An optional field that older peers do not know. It must follow all other fields, and is omitted from the wire when absent. */
+export function added<T>(field: Field<T>): OptionalField<T> & { readonly added: true } {
+  return { ...optional(field), added: true };
+}
+
 export function list<T>(field: Field<T>): Field<readonly T[]> {
   return {
     name: `array of ${field.name}`,
@@ -168,6 +173,7 @@ export function list<T>(field: Field<T>): Field<readonly T[]> {
 export interface RecordField<T> extends Field<T> {
   /** For docs/protocol.md: name and type of every field. */
   readonly fields: readonly (readonly [string, string])[];
+  readonly plan: Plan;
 }
 
 /** An object as an array of its fields in the order given. */
@@ -176,6 +182,7 @@ export function record<T extends object>(name: string, fields: Fields<T>): Recor
   return {
     name,
     fields: namesOf(plan),
+    plan,
     write: (value) => writeFields(plan, value, []),
     read: (wire) => {
       if (!Array.isArray(wire)) throw bad(`an array for ${name}`);
@@ -184,7 +191,7 @@ export function record<T extends object>(name: string, fields: Fields<T>): Recor
   };
 }
 
-type KindAlternatives<T extends { readonly kind: string }> = {
+export type KindAlternatives<T extends { readonly kind: string }> = {
   readonly [K in T['kind']]: readonly [tag: number, fields: Fields<Omit<Extract<T, { readonly kind: K }>, 'kind'>>];
 };
 
@@ -209,6 +216,7 @@ export interface UnionField<T> extends Field<T> {
     readonly kind: string;
     readonly tag: number;
     readonly fields: readonly (readonly [string, string])[];
+    readonly plan: Plan;
   }[];
 }
 
@@ -255,7 +263,7 @@ function unionOf<T extends object>({ name, unknown, alternatives, nameOf, begin 
   }
   return {
     name,
-    alternatives: byTag.map(({ kind, tag, plan }) => ({ kind, tag, fields: namesOf(plan) })),
+    alternatives: byTag.map(({ kind, tag, plan }) => ({ kind, tag, fields: namesOf(plan), plan })),
     write: (value) => {
       const alternative = byKind.get(nameOf(value));
       if (alternative === undefined) throw new Refusal(unknown, `unknown ${name} ${nameOf(value)}`);
@@ -271,13 +279,19 @@ function unionOf<T extends object>({ name, unknown, alternatives, nameOf, begin 
   };
 }
 
-type Plan = readonly { readonly key: string; readonly field: Field<unknown>; readonly optional: boolean }[];
+export type Plan = readonly {
+  readonly key: string;
+  readonly field: Field<unknown>;
+  readonly optional: boolean;
+  readonly added: boolean;
+}[];
 
 function planOf(fields: object): Plan {
   return (Object.entries(fields) as [string, Field<unknown>][]).map(([key, field]) => ({
     key,
     field,
     optional: 'optional' in field,
+    added: 'added' in field,
   }));
 }
 
@@ -290,6 +304,7 @@ function writeFields(plan: Plan, value: object, into: Wire[]): Wire[] {
     const fieldValue = (value as Record<string, unknown>)[key];
     into.push(fieldValue === undefined ? null : field.write(fieldValue));
   }
+  for (let i = plan.length - 1; plan[i]?.added === true && into.at(-1) === null; i--) into.pop();
   return into;
 }
 
@@ -297,9 +312,9 @@ function readFields(plan: Plan, wire: readonly Wire[], start: number, into: Reco
   if (wire.length > start + plan.length)
     throw new Refusal('UNKNOWN_FIELD', `expected ${plan.length} fields, got ${wire.length - start}`);
   for (let i = 0; i < plan.length; i++) {
-    const { key, field, optional: absent } = plan[i] as Plan[number];
+    const { key, field, optional: absent, added: isAdded } = plan[i] as Plan[number];
     const element = wire[start + i];
-    if (absent && element === null) continue;
+    if ((absent && element === null) || (isAdded && element === undefined)) continue;
     try {
       into[key] = field.read(element);
     } catch (error) {

@@ -1,6 +1,8 @@
 import { isClientId, replicaIdMax, type ClientId, type NodeId, type RegionId, type ReplicaId } from '@skerry/base';
 import { changeFields, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
+import { historyAnswers, historyOperations, historyRecords } from './history-layouts.ts';
 import {
+  added,
   binary,
   bool,
   checkedText,
@@ -21,20 +23,9 @@ import {
   type RecordField,
   type UnionField,
 } from './layout.ts';
+import type { ClientMessage, ClientLimits, Member, RegionClients, SeenMessage, ServerMessage } from './messages.ts';
 import type {
-  CancelMessage,
-  ClientLimits,
-  GoodbyeMessage,
-  HelloMessage,
-  Member,
-  MembersMessage,
-  PingMessage,
-  PongMessage,
-  RegionClients,
-  SeenMessage,
-  WelcomeMessage,
-} from './messages.ts';
-import type {
+  After,
   Answer,
   Causality,
   Compare,
@@ -48,12 +39,14 @@ import type {
   Operation,
   Outcome,
   ReceiptState,
+  RegionCount,
   RegionStatus,
   Share,
   TxnOperation,
   ValueChange,
   ValueType,
   ValueView,
+  VotersAnswer,
   WatchEvent,
   WriteId,
 } from '@skerry/api';
@@ -131,15 +124,20 @@ const memberSpec: RecordField<MemberSpec> = record<MemberSpec>('new member', {
   replica: nullable(replica),
 });
 
+const message = added(text);
+
 export const operationLayout: UnionField<Operation | ControlOperation> = union<Operation | ControlOperation>(
   'operation',
   {
     get: [0, { key: keyText, consistent: bool, r: optional(positive) }],
-    set: [1, { key: keyText, value: binary, consistent: bool, w: optional(positive), lease: optional(lease) }],
-    swap: [2, { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease) }],
-    delete: [3, { key: keyText, consistent: bool, w: optional(positive) }],
+    set: [1, { key: keyText, value: binary, consistent: bool, w: optional(positive), lease: optional(lease), message }],
+    swap: [2, { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease), message }],
+    delete: [3, { key: keyText, consistent: bool, w: optional(positive), message }],
     list: [4, { prefix: keyText, after: keyText, limit: positive, consistent: bool, keysOnly: bool }],
-    txn: [5, { compares: list(compareLayout), then: list(txnOperationLayout), otherwise: list(txnOperationLayout) }],
+    txn: [
+      5,
+      { compares: list(compareLayout), then: list(txnOperationLayout), otherwise: list(txnOperationLayout), message },
+    ],
     watch: [6, { key: keyText, prefix: bool, cursor: textOrNil }],
     receipt: [7, { receipt: text, wait: bool }],
     resolve: [8, { ticket: text }],
@@ -157,23 +155,53 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     evictRegion: [20, { region: regionName }],
     renewLeases: [21, { leases: list(lease), key: keyText }],
     splitPartitions: [22, { count: positive }],
+    voters: [30, {}],
+    forceVoters: [31, { region: regionName, voting: bool }],
+    replicated: [32, {}],
+    ...historyOperations,
   },
   'UNKNOWN_OPERATION',
 );
 
-export const writeIdLayout: RecordField<WriteId> = record<WriteId>('write id', {
-  client: checkedText<ClientId>('client id', isClientId),
-  sequence: positive,
-  answeredBelow: positive,
-  retry: bool,
-});
+export const writeIdLayout: RecordField<Omit<WriteId, 'idempotency'>> = record<Omit<WriteId, 'idempotency'>>(
+  'write id',
+  {
+    client: checkedText<ClientId>('client id', isClientId),
+    sequence: positive,
+    answeredBelow: positive,
+    retry: bool,
+  },
+);
 
 const position = record<Causality['positions'][number]>('position', { origin: replica, sequence: uint });
 const dot = record<Causality['dots'][number]>('dot', { replica, sequence: uint });
-export const causalityLayout: RecordField<Causality> = record<Causality>('causality', {
+const causality: RecordField<Causality> = record<Causality>('causality', {
   positions: list(position),
   dots: list(dot),
 });
+const afterPartition = record<After['partitions'][number]>('after partition', {
+  partition: uint,
+  positions: list(position),
+  dots: list(dot),
+});
+const after = record<After>('after', { waitMs: nullable(uint), partitions: list(afterPartition), once: optional(yes) });
+
+/** The two forms differ in their first element, which is an array only in a causality record. */
+export const afterLayout: Field<After | Causality> = {
+  name: 'after or causality',
+  write: (value) => ('partitions' in value ? after.write(value) : causality.write(value)),
+  read: (wire) => (Array.isArray(wire) && !Array.isArray(wire[0]) ? after.read(wire) : causality.read(wire)),
+};
+const behind = added(yes);
+const stalenessMs = added(uint);
+
+export const regionCountLayout: Field<RegionCount> = {
+  name: 'integer ≥ 1, "majority" or "all"',
+  write: (value) => value,
+  read: (wire) => (wire === 'majority' || wire === 'all' ? wire : positive.read(wire)),
+};
+const replicatedTo = added(list(regionName));
+const voter = record<VotersAnswer['voters'][number]>('voter', { region: regionName, counts: bool });
 
 const listEntry: RecordField<ListEntry> = record<ListEntry>('entry', {
   key: text,
@@ -217,12 +245,18 @@ const regionPartition = record<RegionStatus['partitions'][number]>('region parti
   lagMs: finite,
   unacknowledged: uint,
 });
+const unconfirmed = record<NonNullable<RegionStatus['unconfirmed']>>('unconfirmed writes', {
+  writes: nullable(uint),
+  oldestMs: nullable(uint),
+});
 const regionStatus: RecordField<RegionStatus> = record<RegionStatus>('region status', {
   region: regionName,
   state: oneOf('self', 'up', 'down', 'evicted'),
   nodes: list(regionNode),
   partitions: list(regionPartition),
   clockOffsetMs: nullable(finite),
+  unconfirmed: added(unconfirmed),
+  synchronized: added(bool),
 });
 const partitionStatus = record<NodeStatus['partitions'][number]>('partition status', {
   partition: uint,
@@ -258,10 +292,15 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
       ticket: optional(text),
       view,
       behind: optional(yes),
+      replicatedTo,
+      stalenessMs,
     },
   ],
-  list: [1, { entries: list(listEntry), next: textOrNil, timeout: bool }],
-  txn: [2, { timeout: bool, outcome, succeeded: bool, results: list(txnResult), ticket: optional(text) }],
+  list: [1, { entries: list(listEntry), next: textOrNil, timeout: bool, behind, stalenessMs }],
+  txn: [
+    2,
+    { timeout: bool, outcome, succeeded: bool, results: list(txnResult), ticket: optional(text), behind, replicatedTo },
+  ],
   lease: [3, { timeout: bool, outcome, ttlMs: uint, ticket: optional(text) }],
   receipt: [
     4,
@@ -270,15 +309,22 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
       reason: optional(text),
       version: textOrNil,
       timeout: bool,
+      replicatedTo,
     },
   ],
-  conflicts: [5, { entries: list(conflictEntry), next: textOrNil }],
+  conflicts: [5, { entries: list(conflictEntry), next: textOrNil, behind }],
   status: [6, { status: nodeStatus }],
   done: [7, {}],
   error: [8, { code: errorCode, detail: text, ticket: optional(text) }],
-  watch: [9, { events: list(watchEvent), cursor: text, reset: optional(oneOf('more', 'last')) }],
+  watch: [9, { events: list(watchEvent), cursor: text, reset: optional(oneOf('more', 'last')), behind }],
   regions: [10, { regions: list(regionStatus) }],
   renewed: [11, { ended: list(lease), timeout: bool }],
+  voters: [
+    20,
+    { version: uint, voters: list(voter), mayVote: bool, incarnation: uint, lockTtlMsMax: uint, pending: textOrNil },
+  ],
+  replicated: [21, { replicatedTo: list(regionName), timeout: bool }],
+  ...historyAnswers,
 });
 
 const requestId = integer(0, 0xffff_ffff);
@@ -299,13 +345,14 @@ const limits: RecordField<ClientLimits> = record<ClientLimits>('limits', {
   listLimitMax: positive,
 });
 
+type ClientControlMessage = Exclude<ClientMessage, { readonly kind: 'request' }>;
+
 /** What a client sends, except for requests: those are taken apart field by field, so that one bad one can be refused. */
-export const clientControlLayout: UnionField<HelloMessage | CancelMessage | PingMessage> = union<
-  HelloMessage | CancelMessage | PingMessage
->('message', {
+export const clientControlLayout: UnionField<ClientControlMessage> = union<ClientControlMessage>('message', {
   hello: [0, { protocolVersion: uint, cluster: textOrNil }],
   cancel: [2, { requestId }],
   ping: [3, { nonce: requestId }],
+  dropped: [8, { count: uint }],
 });
 export const requestTag = 1;
 export const requestIdLayout: Field<number> = requestId;
@@ -322,7 +369,9 @@ const seenPartition = record<SeenMessage['partitions'][number]>('seen partition'
 /** For docs/protocol.md: everything that stands in messages as an array of its fields. */
 export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>[] = [
   writeIdLayout,
-  causalityLayout,
+  after,
+  afterPartition,
+  causality,
   position,
   dot,
   memberSpec,
@@ -338,11 +387,14 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   regionStatus,
   regionNode,
   regionPartition,
+  unconfirmed,
+  voter,
   nodeStatus,
   partitionStatus,
+  ...historyRecords,
 ];
 
-export type ServerControlMessage = WelcomeMessage | MembersMessage | SeenMessage | GoodbyeMessage | PongMessage;
+export type ServerControlMessage = Exclude<ServerMessage, { readonly kind: 'answer' }>;
 
 export const serverControlLayout: UnionField<ServerControlMessage> = union<ServerControlMessage>('message', {
   welcome: [
@@ -364,5 +416,8 @@ export const serverControlLayout: UnionField<ServerControlMessage> = union<Serve
   goodbye: [3, { code: errorCode, detail: text }],
   pong: [4, { nonce: requestId }],
   seen: [5, { partitions: list(seenPartition) }],
+  features: [6, { features: list(text) }],
+  credit: [8, { queue: uint, requests: uint }],
+  rejected: [9, { requestId }],
 });
 export const answerTag = 1;

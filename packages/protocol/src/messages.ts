@@ -1,6 +1,6 @@
 import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
 import type { ErrorCode } from '@skerry/api';
-import type { Answer, Causality, ControlOperation, Operation, WriteId } from '@skerry/api';
+import type { After, Answer, Causality, ControlOperation, Operation, RegionCount, WriteId } from '@skerry/api';
 
 /**
  * Raised with every change of the messages or their layout; the tripwire test demands it. Both sides must have the
@@ -14,7 +14,7 @@ export const frameBytesMaxDefault: number = 4 * 1_024 * 1_024;
 /** Chosen by the client, unique among its open requests on this connection: 0 to 2^32-1. */
 export type RequestId = number;
 
-export type ClientMessage = HelloMessage | RequestMessage | CancelMessage | PingMessage;
+export type ClientMessage = HelloMessage | RequestMessage | CancelMessage | PingMessage | DroppedMessage;
 
 /** The first message of a client. Nothing else is taken before it. */
 export interface HelloMessage {
@@ -32,8 +32,10 @@ export interface RequestMessage {
   readonly id?: WriteId;
   /** null: blocking. */
   readonly timeoutMs: number | null;
-  /** Reads only; see {@link Causality}. */
-  readonly after?: Causality;
+  /** A plain {@link Causality} is allowed only on reads. */
+  readonly after?: After | Causality;
+  /** Omitted on the wire when absent. A 0.2 node rejects a request that has it. */
+  readonly regions?: RegionCount;
 }
 
 /** No answer is wanted any more; also ends a watch. None is owed, one may still come. */
@@ -48,13 +50,28 @@ export interface PingMessage {
   readonly nonce: number;
 }
 
+/** The client rejected this many calls that waited for credit, which the node adds to its metrics. Sent only after a `credit`. */
+export interface DroppedMessage {
+  readonly kind: 'dropped';
+  readonly count: number;
+}
+
 export type ServerMessage =
   | WelcomeMessage
   | AnswerMessage
   | MembersMessage
   | SeenMessage
+  | CreditMessage
+  | RejectedMessage
   | GoodbyeMessage
-  | PongMessage;
+  | PongMessage
+  | FeaturesMessage;
+
+/** The request fields that the node accepts beyond those of 0.2. Sent only to a client that asks; see `added-fields.ts`. */
+export interface FeaturesMessage {
+  readonly kind: 'features';
+  readonly features: readonly string[];
+}
 
 export interface WelcomeMessage {
   readonly kind: 'welcome';
@@ -127,6 +144,19 @@ export interface MembersMessage {
   readonly members: readonly Member[];
   readonly leaders: readonly (NodeId | null)[];
   readonly regions: readonly RegionClients[];
+}
+
+/** The client may have `requests` open in this admission queue (see `queueOf`). Sent only to clients of 0.3 and later. */
+export interface CreditMessage {
+  readonly kind: 'credit';
+  readonly queue: number;
+  readonly requests: number;
+}
+
+/** Replaces the response to a non-blocking request that admission control dropped. Earlier clients receive OVERLOADED. */
+export interface RejectedMessage {
+  readonly kind: 'rejected';
+  readonly requestId: RequestId;
 }
 
 /** The last message before the server closes the connection. */

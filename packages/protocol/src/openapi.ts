@@ -10,10 +10,41 @@ import {
 } from './http.ts';
 import { valueTypes, type HttpFace, type ValueType } from '@skerry/api';
 import { httpBodySchema, httpConflictsResponseSchema, httpRegionsResponseSchema } from './http-values.ts';
+import { historyPaths, historySchemas, message, revision } from './openapi-history.ts';
+import {
+  blocking,
+  bytes,
+  consistent,
+  copies,
+  count,
+  flag,
+  idempotencyKey,
+  ifMatch,
+  ifNoneMatch,
+  json,
+  keyAnswer,
+  keyParameter,
+  lease,
+  maxStaleness,
+  notModified,
+  operation,
+  path,
+  query,
+  raw,
+  reference,
+  refusedContent,
+  regions,
+  session,
+  text,
+  timeout,
+  ttl,
+  valueAnswer,
+  writeAnswers,
+  type JsonObject,
+} from './openapi-parts.ts';
+import { documentOperations, documentSchemas } from './openapi-documents.ts';
+import { transactionPaths, transactionSchemas } from './openapi-transactions.ts';
 import { jsonSchemaOf, statusAnswerSchema } from './schemas.ts';
-
-type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
-type JsonObject = { readonly [key: string]: Json };
 
 interface Face extends HttpFace {
   readonly type: ValueType;
@@ -42,6 +73,9 @@ const schemas: Readonly<Record<string, z.ZodType>> = {
   WatchEvent: httpWatchEventSchema,
   ReceiptResponse: httpReceiptResponseSchema,
   ...Object.fromEntries(httpFaces.map(({ name, type }) => [`${name}Body`, httpBodySchema(type)])),
+  ...documentSchemas,
+  ...transactionSchemas,
+  ...historySchemas,
   ConflictsResponse: httpConflictsResponseSchema,
   RegionsResponse: httpRegionsResponseSchema,
   StatusResponse: statusAnswerSchema,
@@ -57,14 +91,33 @@ export function openApiDocument(options: { readonly version: string; readonly se
     paths: {
       '/v1/kv/{key}': {
         parameters: [keyParameter],
-        get: operation('getKey', 'Read a key.', [consistent, blocking, timeout, copies('r'), raw, session], {
-          200: valueAnswer,
-        }),
+        get: operation(
+          'getKey',
+          'Read a key.',
+          [consistent, blocking, timeout, regions, copies('r'), maxStaleness, raw, revision, session],
+          {
+            200: valueAnswer,
+            304: notModified,
+          },
+        ),
         put: {
           ...operation(
             'setKey',
             'Write a key. With If-Match, the write applies only if the key has that version.',
-            [consistent, blocking, timeout, copies('w'), ifMatch, ifNoneMatch, session],
+            [
+              consistent,
+              blocking,
+              timeout,
+              regions,
+              copies('w'),
+              lease,
+              ttl,
+              message,
+              ifMatch,
+              ifNoneMatch,
+              idempotencyKey,
+              session,
+            ],
             writeAnswers,
           ),
           requestBody: {
@@ -76,7 +129,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
         delete: operation(
           'deleteKey',
           'Delete a key of any type.',
-          [consistent, blocking, timeout, copies('w'), ifMatch, session],
+          [consistent, blocking, timeout, regions, copies('w'), message, ifMatch, idempotencyKey, session],
           writeAnswers,
         ),
       },
@@ -86,7 +139,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
           ...operation(
             'swapKey',
             'Compare and swap: write newValue if the current value is oldValue. Null means that the key does not exist.',
-            [blocking, timeout, ifMatch, ifNoneMatch, session],
+            [blocking, timeout, regions, lease, ttl, message, ifMatch, ifNoneMatch, idempotencyKey, session],
             {
               200: keyAnswer,
               409: {
@@ -109,8 +162,10 @@ export function openApiDocument(options: { readonly version: string; readonly se
             query('after', text),
             query('limit', count),
             query('keysOnly', flag),
+            maxStaleness,
             consistent,
             timeout,
+            regions,
             session,
           ],
           {
@@ -128,12 +183,16 @@ export function openApiDocument(options: { readonly version: string; readonly se
             query('all', flag, 'Must be true if the prefix is empty, which deletes every key.'),
             blocking,
             timeout,
+            regions,
+            idempotencyKey,
             session,
           ],
           { 200: { description: 'The number of deleted keys.', content: json('DeletedResponse') } },
         ),
       },
       ...Object.fromEntries(httpFaces.map((face) => [`/v1/${face.path}/{key}`, value(face)])),
+      ...transactionPaths,
+      ...historyPaths,
       '/v1/regions': {
         get: operation('listRegions', 'List the regions and the replication lag in both directions.', [timeout], {
           200: { description: 'All known regions.', content: json('RegionsResponse') },
@@ -164,7 +223,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
       },
       '/v1/receipts/{receipt}': {
         parameters: [path('receipt', 'The receipt of a quorum-less write.')],
-        get: operation('getReceipt', 'Get the state of a quorum-less write.', [query('wait', flag), timeout], {
+        get: operation('getReceipt', 'Get the state of a quorum-less write.', [query('wait', flag), timeout, regions], {
           200: { description: 'The state of the write.', content: json('ReceiptResponse') },
         }),
       },
@@ -188,158 +247,32 @@ export function openApiDocument(options: { readonly version: string; readonly se
   };
 }
 
-const text: JsonObject = { type: 'string' };
-const bytes: JsonObject = { type: 'string', format: 'binary' };
-const flag: JsonObject = { type: 'boolean' };
-const integerMax = 999_999_999;
-const count: JsonObject = { type: 'integer', minimum: 1, maximum: integerMax };
-
-function query(name: string, schema: JsonObject, description = ''): JsonObject {
-  return { name, in: 'query', schema, ...(description === '' ? {} : { description }) };
-}
-
-function path(name: string, description: string): JsonObject {
-  return { name, in: 'path', required: true, schema: { ...text, minLength: 1 }, description };
-}
-
-const keyParameter = path('key', 'The key, percent-encoded including its slashes, as by encodeURIComponent(key).');
-const consistent = query(
-  'consistent',
-  { ...flag, default: true },
-  'If false, the request uses the local view of this node and needs no quorum.',
-);
-// Without `default`: generated clients send what stands there, and both together contradict each other.
-const blocking = query(
-  'blocking',
-  flag,
-  'If true, the node waits for a definite outcome, and timeout is not allowed. If false, it responds by the deadline.',
-);
-const timeout = query(
-  'timeout',
-  { type: 'integer', minimum: 0, maximum: integerMax },
-  'The maximum time to wait, in milliseconds. With blocking=false, the default is 1000.',
-);
-const raw = query('raw', flag, 'Return only the value, regardless of the Accept header.');
-const copies = (name: 'r' | 'w'): JsonObject =>
-  query(
-    name,
-    count,
-    name === 'r'
-      ? 'The number of replicas to read and merge when consistent=false.'
-      : 'The number of replicas that must store a quorum-less write durably before the node responds.',
-  );
-const session: JsonObject = {
-  name: 'Skerry-Session',
-  in: 'header',
-  schema: text,
-  description:
-    'The session token from the previous response of any node. This node waits until it has caught up with the session, or sets behind in the response.',
-};
-const ifMatch: JsonObject = {
-  name: 'If-Match',
-  in: 'header',
-  schema: { ...text, pattern: '^(\\*|"[0-9a-f]{28}(-[a-z]+)?")$' },
-  description: 'The ETag that the key must have, or * for any existing key. Cannot be combined with If-None-Match.',
-};
-const ifNoneMatch: JsonObject = {
-  name: 'If-None-Match',
-  in: 'header',
-  schema: { ...text, pattern: '^\\*$' },
-  description: 'With *, the key is written only if it does not exist.',
+const declined: JsonObject = {
+  ...keyAnswer,
+  description: "The region's share is too small, and the body has the counter. Other conflicts return a Problem.",
+  content: refusedContent,
 };
 
 /** The two operations of a key of one type. */
-function value({ name, shows, does, method }: Face): JsonObject {
+function value({ name, shows, does, method, type }: Face): JsonObject {
   return {
     parameters: [keyParameter],
     get: operation(
       `get${name}`,
       `Read ${shows}. Fails with WRONG_TYPE if the key holds a different type.`,
-      [consistent, blocking, timeout, copies('r'), session],
-      { 200: keyAnswer },
+      [consistent, blocking, timeout, regions, copies('r'), maxStaleness, session],
+      { 200: keyAnswer, 304: notModified },
     ),
     [method]: {
       ...operation(
         `change${name}`,
         `${does} Fails with WRONG_TYPE if the key holds a different type.`,
-        [consistent, blocking, timeout, copies('w'), session],
-        writeAnswers,
+        [consistent, blocking, timeout, regions, copies('w'), idempotencyKey, session],
+        type === 'boundedCounter' ? { ...writeAnswers, 409: declined } : writeAnswers,
       ),
       requestBody: { required: true, content: json(`${name}Body`) },
     },
-  };
-}
-
-function reference(name: string): JsonObject {
-  return { $ref: `#/components/schemas/${name}` };
-}
-
-function json(name: string): JsonObject {
-  return { 'application/json': { schema: reference(name) } };
-}
-
-const keyAnswer: JsonObject = {
-  description: 'The result.',
-  headers: {
-    ETag: { schema: text, description: 'The version of the key, in quotes.' },
-    'Skerry-Behind': {
-      schema: { const: 'true' },
-      description: 'Present if the value may be older than what the session has seen. A JSON body also sets behind.',
-    },
-    'Skerry-Session': {
-      schema: text,
-      description: 'The updated session token. Send it with the next request.',
-    },
-  },
-  content: json('KeyResponse'),
-};
-
-const refusedContent: JsonObject = {
-  ...json('KeyResponse'),
-  'application/problem+json': { schema: reference('Problem') },
-};
-
-/** The value alone, too. */
-const valueAnswer: JsonObject = {
-  ...keyAnswer,
-  content: {
-    ...json('KeyResponse'),
-    'application/octet-stream': { schema: bytes },
-    'text/plain': { schema: text },
-  },
-};
-
-const region: JsonObject = { schema: text, description: 'The region that served the request.' };
-
-const writeAnswers: Readonly<Record<string, JsonObject>> = {
-  200: keyAnswer,
-  202: {
-    description: 'The quorum-less write is durable on this node. Location is the URL of its receipt.',
-    headers: { Location: { schema: text } },
-    content: json('KeyResponse'),
-  },
-};
-
-function operation(
-  operationId: string,
-  summary: string,
-  parameters: readonly JsonObject[],
-  responses: Readonly<Record<string, JsonObject>>,
-): JsonObject {
-  const all: Readonly<Record<string, JsonObject>> = {
-    ...responses,
-    default: { description: 'An error.', content: { 'application/problem+json': { schema: reference('Problem') } } },
-  };
-  return {
-    operationId,
-    summary,
-    parameters,
-    responses: Object.fromEntries(
-      Object.entries(all).map(([status, response]) => [
-        status,
-        { ...response, headers: { ...(response['headers'] as JsonObject | undefined), 'Skerry-Region': region } },
-      ]),
-    ),
+    ...(type === 'document' && documentOperations),
   };
 }
 

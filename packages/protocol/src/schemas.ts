@@ -102,6 +102,9 @@ const memberSpec = z.strictObject({
   replica: replica.nullable(),
 });
 
+const message = text.exactOptional();
+const historyQuery = { key, prefix: z.boolean(), limit: positive, consistent: z.boolean() };
+
 const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('get'), key, consistent: z.boolean(), r: positive.exactOptional() }),
   z.strictObject({
@@ -111,6 +114,7 @@ const operation = z.discriminatedUnion('kind', [
     consistent: z.boolean(),
     w: positive.exactOptional(),
     lease: lease.exactOptional(),
+    message,
   }),
   z.strictObject({
     kind: z.literal('swap'),
@@ -118,8 +122,9 @@ const operation = z.discriminatedUnion('kind', [
     newValue: bytesOrNull,
     oldValue: bytesOrNull,
     lease: lease.exactOptional(),
+    message,
   }),
-  z.strictObject({ kind: z.literal('delete'), key, consistent: z.boolean(), w: positive.exactOptional() }),
+  z.strictObject({ kind: z.literal('delete'), key, consistent: z.boolean(), w: positive.exactOptional(), message }),
   z.strictObject({
     kind: z.literal('list'),
     prefix: key,
@@ -133,6 +138,7 @@ const operation = z.discriminatedUnion('kind', [
     compares: z.array(compare),
     then: z.array(txnOperation),
     otherwise: z.array(txnOperation),
+    message,
   }),
   z.strictObject({ kind: z.literal('watch'), key, prefix: z.boolean(), cursor: text.nullable() }),
   z.strictObject({ kind: z.literal('receipt'), receipt: text, wait: z.boolean() }),
@@ -167,12 +173,39 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('addRegion'), region, urls: z.array(text) }),
   z.strictObject({ kind: z.literal('evictRegion'), region }),
   z.strictObject({ kind: z.literal('splitPartitions'), count: positive }),
+  z.strictObject({ kind: z.literal('voters') }),
+  z.strictObject({ kind: z.literal('forceVoters'), region, voting: z.boolean() }),
+  z.strictObject({ kind: z.literal('replicated') }),
+  z.strictObject({
+    kind: z.literal('history'),
+    ...historyQuery,
+    sinceMs: uint.exactOptional(),
+    before: text.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('range'),
+    ...historyQuery,
+    after: key,
+    changedOnly: z.boolean(),
+    recordedOnly: z.literal(true).exactOptional(),
+    revision: uint.exactOptional(),
+    timeMs: uint.exactOptional(),
+  }),
+  z.strictObject({ kind: z.literal('purge'), key }),
+  z.strictObject({ kind: z.literal('historyStatus') }),
+  z.strictObject({ kind: z.literal('setHistory'), enabled: z.boolean() }),
 ]);
 const writeId = z.strictObject({ client, sequence: positive, answeredBelow: positive, retry: z.boolean() });
 
 const position = z.strictObject({ origin: replica, sequence: uint });
 const dot = z.strictObject({ replica, sequence: uint });
 const causality = z.strictObject({ positions: z.array(position), dots: z.array(dot) });
+const after = z.strictObject({
+  waitMs: uint.nullable(),
+  partitions: z.array(causality.extend({ partition: uint })),
+  once: z.literal(true).exactOptional(),
+});
+const behind = z.literal(true).exactOptional();
 
 const entry = z.strictObject({ key: text, value: bytesOrNull, version: text, view });
 const txnResult = z.strictObject({ key: text, value: bytesOrNull, version: text.nullable() });
@@ -188,6 +221,39 @@ const conflict = z.strictObject({
   winnerRegion: region.nullable(),
   timeMs: uint,
 });
+const change = z.strictObject({
+  key: text,
+  revision: uint,
+  partition: uint,
+  timeMs: uint,
+  region: region.nullable(),
+  author: text.nullable(),
+  message: text.nullable(),
+  value: bytesOrNull,
+  version: text,
+  deleted: z.boolean(),
+  purged: z.boolean(),
+  baseline: z.boolean(),
+});
+const pastValue = txnResult.extend({
+  purged: z.boolean(),
+  createRevision: uint,
+  modRevision: uint,
+  changeCount: uint,
+  current: txnResult.omit({ key: true }).exactOptional(),
+  leased: z.literal(true).exactOptional(),
+  arrivedLate: z.literal(true).exactOptional(),
+  otherType: z.literal(true).exactOptional(),
+});
+const historyStatus = z.strictObject({
+  partition: uint,
+  enabled: z.boolean(),
+  revision: uint,
+  oldestRevision: uint,
+  oldestMs: uint,
+  bytes: uint,
+});
+const historyPage = { next: text.nullable(), timeout: z.boolean(), behind };
 const regionStatus = z.strictObject({
   region,
   state: z.enum(['self', 'up', 'down', 'evicted']),
@@ -196,6 +262,8 @@ const regionStatus = z.strictObject({
     z.strictObject({ partition: uint, head: uint, applied: uint, lagMs: z.number(), unacknowledged: uint }),
   ),
   clockOffsetMs: z.number().nullable(),
+  unconfirmed: z.strictObject({ writes: uint.nullable(), oldestMs: uint.nullable() }).exactOptional(),
+  synchronized: z.boolean().exactOptional(),
 });
 const partitionStatus = z.strictObject({
   partition: uint,
@@ -219,6 +287,7 @@ const status = z.strictObject({
 });
 const statusAnswer = z.strictObject({ kind: z.literal('status'), status });
 const ticket = text.exactOptional();
+const replicatedTo = z.array(region).exactOptional();
 
 const answer = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -230,17 +299,28 @@ const answer = z.discriminatedUnion('kind', [
     outcome: outcome.exactOptional(),
     receipt: text.exactOptional(),
     ticket,
+    replicatedTo,
     view,
-    behind: z.literal(true).exactOptional(),
+    behind,
+    stalenessMs: uint.exactOptional(),
   }),
-  z.strictObject({ kind: z.literal('list'), entries: z.array(entry), next: text.nullable(), timeout: z.boolean() }),
+  z.strictObject({
+    kind: z.literal('list'),
+    entries: z.array(entry),
+    next: text.nullable(),
+    timeout: z.boolean(),
+    behind,
+    stalenessMs: uint.exactOptional(),
+  }),
   z.strictObject({
     kind: z.literal('txn'),
     timeout: z.boolean(),
     outcome,
     succeeded: z.boolean(),
     results: z.array(txnResult),
+    replicatedTo,
     ticket,
+    behind,
   }),
   z.strictObject({ kind: z.literal('renewed'), ended: z.array(lease), timeout: z.boolean() }),
   z.strictObject({ kind: z.literal('lease'), timeout: z.boolean(), outcome, ttlMs: uint, ticket }),
@@ -250,9 +330,23 @@ const answer = z.discriminatedUnion('kind', [
     reason: text.exactOptional(),
     version: text.nullable(),
     timeout: z.boolean(),
+    replicatedTo,
   }),
-  z.strictObject({ kind: z.literal('conflicts'), entries: z.array(conflict), next: text.nullable() }),
+  z.strictObject({ kind: z.literal('conflicts'), entries: z.array(conflict), next: text.nullable(), behind }),
+  z.strictObject({ kind: z.literal('history'), entries: z.array(change), conflicts: z.boolean(), ...historyPage }),
+  z.strictObject({ kind: z.literal('range'), entries: z.array(pastValue), ...historyPage }),
+  z.strictObject({ kind: z.literal('historyStatus'), partitions: z.array(historyStatus) }),
   statusAnswer,
+  z.strictObject({
+    kind: z.literal('voters'),
+    version: uint,
+    voters: z.array(z.strictObject({ region, counts: z.boolean() })),
+    mayVote: z.boolean(),
+    incarnation: uint,
+    lockTtlMsMax: uint,
+    pending: text.nullable(),
+  }),
+  z.strictObject({ kind: z.literal('replicated'), replicatedTo: z.array(region), timeout: z.boolean() }),
   z.strictObject({ kind: z.literal('done') }),
   z.strictObject({ kind: z.literal('error'), code, detail: text, ticket }),
   z.strictObject({
@@ -260,6 +354,7 @@ const answer = z.discriminatedUnion('kind', [
     events: z.array(entry),
     cursor: text,
     reset: z.enum(['more', 'last']).exactOptional(),
+    behind,
   }),
   z.strictObject({ kind: z.literal('regions'), regions: z.array(regionStatus) }),
 ]);
@@ -286,15 +381,20 @@ const clientMessage = z.discriminatedUnion('kind', [
       operation,
       id: writeId.exactOptional(),
       timeoutMs: uint.nullable(),
-      after: causality.exactOptional(),
+      regions: z.union([positive, z.enum(['majority', 'all'])]).exactOptional(),
+      after: z.union([after, causality]).exactOptional(),
     })
     .refine(
       (request) => isWrite(request.operation) === (request.id !== undefined),
       'id is required on writes and allowed only on writes',
     )
-    .refine((request) => request.after === undefined || isRead(request.operation), 'after is allowed only on reads'),
+    .refine(
+      (request) => request.after === undefined || 'partitions' in request.after || isRead(request.operation),
+      'a causality record is allowed only on reads',
+    ),
   z.strictObject({ kind: z.literal('cancel'), requestId }),
   z.strictObject({ kind: z.literal('ping'), nonce: requestId }),
+  z.strictObject({ kind: z.literal('dropped'), count: uint }),
 ]);
 const serverMessage = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -318,6 +418,9 @@ const serverMessage = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('goodbye'), code, detail: text }),
   z.strictObject({ kind: z.literal('pong'), nonce: requestId }),
+  z.strictObject({ kind: z.literal('features'), features: z.array(text) }),
+  z.strictObject({ kind: z.literal('credit'), queue: uint, requests: uint }),
+  z.strictObject({ kind: z.literal('rejected'), requestId }),
 ]);
 
 type DeepReadonly<T> = T extends Uint8Array | string | number | boolean | null

@@ -14,8 +14,10 @@ const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
   // With UNAUTHENTICATED and FORBIDDEN, which only clusters with access rules say: no client of before is let in there; and with
   // RATE_LIMITED, which such clients are told as OVERLOADED. And with `renewLeases` and `splitPartitions`, whose answers only who
-  // asks so is given; nodes of before answer UNKNOWN_OPERATION.
-  2: 'f9d92f1b79be4b9eced071bf2c57d3ec',
+  // asks so is given; nodes of before answer UNKNOWN_OPERATION. And with the fields of `added-fields.ts`, which both sides announce first.
+  // And with the messages of admission control, which need the same announcement, and with `regions` and the voter operations.
+  // And with `message` and the operations on the history, which a node announces as `history`.
+  2: 'c19f954e3a16b86999b3a572bfc44d22',
 };
 
 it('changes only with a new protocol version', () => {
@@ -31,7 +33,7 @@ it('changes only with a new protocol version', () => {
       layouts.serverControlLayout,
       layouts.answerLayout,
       layouts.valueViewLayout,
-    ].map(({ alternatives }) => alternatives),
+    ].map(({ alternatives }) => alternatives.map(({ kind, tag, fields }) => ({ kind, tag, fields }))),
     layouts.recordLayouts.map(({ name, fields }) => [name, fields]),
   ]);
   const hash = createHash('sha256').update(shape).digest('hex').slice(0, 32);

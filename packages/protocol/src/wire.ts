@@ -1,4 +1,4 @@
-import { plainBytes, asciiText, utf8Decode } from '@skerry/base';
+import { plainBytes, asciiText, utf8Decode, type ByteWriter } from '@skerry/base';
 import { Packr } from 'msgpackr';
 import { ProtocolError } from './protocol-error.ts';
 
@@ -13,6 +13,8 @@ export const wireDepthMax = 10;
  * checks a text for well-formedness refuses it.
  */
 export const invalidText = '\ud800';
+
+const clientIdLength = 32;
 
 const packr = new Packr({ useRecords: false, encodeUndefinedAsNil: true });
 
@@ -33,6 +35,38 @@ export function packWire(value: Wire, bytes = 0): Uint8Array {
   return packed;
 }
 
+/** Appends the bytes of {@link packWire}. The values that most messages consist of are written directly. */
+export function writeWire(writer: ByteWriter, value: Wire): void {
+  if (value === null) writer.u8(0xc0);
+  else if (typeof value === 'boolean') writer.u8(value ? 0xc3 : 0xc2);
+  else if (typeof value === 'number' && value >>> 0 === value) {
+    if (value < 0x80) writer.u8(value);
+    else writeSized(writer, 0xcc, value);
+  } else if (value instanceof Uint8Array) writeSized(writer, 0xc4, value.length).raw(value);
+  else if (typeof value !== 'string' || !writeAscii(writer, value)) writer.raw(packWire(value));
+}
+
+export function writeArrayHead(writer: ByteWriter, count: number): ByteWriter {
+  if (count < 0x10) return writer.u8(0x90 | count);
+  return count < 0x1_0000 ? writer.u8(0xdc).u16(count) : writer.u8(0xdd).u32(count);
+}
+
+/** `head` is the type byte for a size of one byte; those for two and four bytes follow it. */
+function writeSized(writer: ByteWriter, head: number, size: number): ByteWriter {
+  if (size < 0x100) return writer.u8(head).u8(size);
+  return size < 0x1_0000 ? writer.u8(head + 1).u16(size) : writer.u8(head + 2).u32(size);
+}
+
+/** False: the text is long or not ASCII, and nothing was written. */
+function writeAscii(writer: ByteWriter, text: string): boolean {
+  if (text.length >= 0x100) return false;
+  if (text.length < 0x20) writer.u8(0xa0 | text.length);
+  else writer.u8(0xd9).u8(text.length);
+  if (writer.ascii(text)) return true;
+  writer.unwrite(text.length < 0x20 ? 1 : 2);
+  return false;
+}
+
 /** As msgpackr wants it: a Buffer where there are any. */
 function memory(bytes: number): Uint8Array {
   const { Buffer } = globalThis as { readonly Buffer?: { allocUnsafeSlow(bytes: number): Uint8Array } };
@@ -48,8 +82,7 @@ function memory(bytes: number): Uint8Array {
 export function unpackWire(bytes: Uint8Array): Wire {
   const reader = new WireReader(bytes);
   const value = reader.value(0);
-  if (reader.at !== bytes.length)
-    throw malformed(`${bytes.length - reader.at} unexpected bytes after the end of the frame`);
+  reader.end();
   return value;
 }
 
@@ -57,9 +90,11 @@ function malformed(detail: string): ProtocolError {
   return new ProtocolError('MALFORMED_FRAME', detail);
 }
 
-class WireReader {
+export class WireReader {
   readonly #bytes: Uint8Array;
   #view: DataView | null = null;
+  /** The last text of the length of a client id: most requests of a frame share it, and one string for all is hashed once. */
+  #lastId = '';
   at = 0;
 
   constructor(bytes: Uint8Array) {
@@ -67,6 +102,22 @@ class WireReader {
     this.#bytes = bytes.constructor === Uint8Array ? bytes : plainBytes(bytes);
   }
 
+  /** Throws unless everything was read. */
+  end(): void {
+    const left = this.#bytes.length - this.at;
+    if (left !== 0) throw malformed(`${left} unexpected bytes after the end of the frame`);
+  }
+
+  /** Steps into an array and returns its length. -1: the next value is no array, and is left unread. */
+  arrayHead(): number {
+    const head = this.#uint(1);
+    if (head >= 0x90 && head < 0xa0) return head & 0x0f;
+    if (head === 0xdc || head === 0xdd) return this.#uint(head === 0xdc ? 2 : 4);
+    this.at--;
+    return -1;
+  }
+
+  /** `depth`: how many arrays enclose the value. */
   value(depth: number): Wire {
     const head = this.#uint(1);
     if (head < 0x80) return head;
@@ -135,7 +186,17 @@ class WireReader {
     if (length > this.#bytes.length - start)
       throw malformed(`expected ${length} bytes, but only ${this.#bytes.length - start} remain`);
     this.at = start + length;
-    return asciiText(this.#bytes, start, this.at) ?? utf8Decode(this.#bytes.subarray(start, this.at)) ?? invalidText;
+    if (length === clientIdLength && this.#isLastId(start)) return this.#lastId;
+    const ascii = asciiText(this.#bytes, start, this.at);
+    if (ascii?.length === clientIdLength) this.#lastId = ascii;
+    return ascii ?? utf8Decode(this.#bytes.subarray(start, this.at)) ?? invalidText;
+  }
+
+  #isLastId(start: number): boolean {
+    if (this.#lastId === '') return false;
+    for (let i = clientIdLength - 1; i >= 0; i--)
+      if (this.#bytes[start + i] !== this.#lastId.charCodeAt(i)) return false;
+    return true;
   }
 
   #take(length: number): Uint8Array {

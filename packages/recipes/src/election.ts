@@ -1,39 +1,57 @@
-import { atHome, take, type Hold, type HoldDb, type HoldOptions } from './hold.ts';
-
-/** The current leader of an election. */
-export interface Leader {
-  /** The candidate name that the leader passed to `election()`. */
-  readonly candidate: string;
-  /** The leader's fencing token. See {@link Hold.token}. */
-  readonly token: string;
-}
+import { acquire } from './global/acquire.ts';
+import { globalLock } from './global/global-lock.ts';
+import { observeLeader, readLeader } from './global/observe.ts';
+import { checkScope, type Hold, type HoldDb, type HoldOptions, type Leader, type Scope } from './hold.ts';
+import { atHome, take } from './regional.ts';
 
 /** A leader election, created by {@link election}. */
 export interface Election {
   /** Waits until this candidate is the leader. Call `release()` on the result to resign. */
   readonly campaign: (options?: HoldOptions) => Promise<Hold>;
   /** Returns the current leader, or null if there is none. */
-  readonly leader: () => Promise<Leader | null>;
-  /** Yields the current leader, or null, and then each change. A very short-lived change may be skipped. */
+  readonly leader: (options?: { readonly signal?: AbortSignal }) => Promise<Leader | null>;
+  /**
+   * Yields the current leader, or null, and then each change. A very short-lived change may be skipped. In a global
+   * election, it also yields null while this client cannot reach a majority of the regions.
+   */
   readonly observe: (options?: { readonly signal?: AbortSignal }) => AsyncGenerator<Leader | null, void, undefined>;
+}
+
+/** Options for {@link election}. */
+export interface ElectionOptions {
+  /** Among which clients there is one leader. The default is `'region'`. */
+  readonly scope?: Scope;
 }
 
 /**
  * Returns a handle to the leader election `name`, in which this process runs as `candidate`. One candidate leads at a
- * time, until it resigns or its lease expires. This holds only among clients with the same home region. The election
- * uses the key `skerry/election/NAME`.
+ * time, until it resigns or its lease expires. Without `scope: 'global'`, this holds only among clients with the same
+ * home region. The election's keys start with `skerry/election/NAME`.
  */
-export function election(db: HoldDb, name: string, candidate: string): Election {
-  const key = `skerry/election/${name}`;
+// oxlint-disable-next-line max-params -- The first three parameters are public API, so the options come fourth.
+export function election(db: HoldDb, name: string, candidate: string, { scope }: ElectionOptions = {}): Election {
+  return (checkScope(scope) === 'global' ? globalElection : regionalElection)(db, `skerry/election/${name}`, candidate);
+}
+
+function globalElection(db: HoldDb, key: string, candidate: string): Election {
+  return {
+    campaign: async (options = {}) =>
+      (await acquire(globalLock(db, key), { holder: candidate, wait: true }, options)) as Hold,
+    leader: async ({ signal } = {}) => readLeader(globalLock(db, key), signal),
+    observe: ({ signal } = {}) => observeLeader(globalLock(db, key), signal),
+  };
+}
+
+function regionalElection(db: HoldDb, key: string, candidate: string): Election {
   return {
     campaign: async (options = {}) =>
       (await take(
         db,
-        { key, valueOf: (holder) => JSON.stringify({ candidate, holder }), wait: true },
+        { key, valueOf: (holder) => JSON.stringify({ candidate, holder }), holderIn: candidateIn, wait: true },
         options,
       )) as Hold,
-    leader: async () => {
-      const { value, version } = await db.get(key, atHome);
+    leader: async ({ signal } = {}) => {
+      const { value, version } = await db.get(key, { ...atHome, ...(signal === undefined ? {} : { signal }) });
       return leaderOf(value, version);
     },
     observe: async function* ({ signal } = {}) {
@@ -57,4 +75,13 @@ export function election(db: HoldDb, name: string, candidate: string): Election 
 function leaderOf(value: string | null, version: string | null): Leader | null {
   if (value === null || version === null) return null;
   return { candidate: (JSON.parse(value) as { candidate: string }).candidate, token: version };
+}
+
+/** A campaign must outlast a value that no candidate wrote. */
+function candidateIn(value: string): string | null {
+  try {
+    return leaderOf(value, '')?.candidate ?? null;
+  } catch {
+    return null;
+  }
 }

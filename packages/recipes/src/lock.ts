@@ -1,9 +1,16 @@
-import { take, type Hold, type HoldDb, type HoldOptions } from './hold.ts';
+import { acquire } from './global/acquire.ts';
+import { globalLock } from './global/global-lock.ts';
+import { checkScope, type Hold, type HoldDb, type HoldOptions, type Scope } from './hold.ts';
+import { take } from './regional.ts';
 
 /** Options for {@link lock}. */
 export interface LockOptions extends HoldOptions {
   /** If false, `lock()` returns null immediately when another client holds the lock. The default is true. */
   readonly wait?: boolean;
+  /** Which clients the lock excludes. The default is `'region'`. */
+  readonly scope?: Scope;
+  /** A name for this holder, such as its host name. Waiting clients receive it in `onWait`. */
+  readonly holder?: string;
 }
 
 /**
@@ -17,16 +24,25 @@ export async function lock(
 ): Promise<Hold | null>;
 /**
  * Acquires the lock `name`, waiting until it is free. The client renews a lease while it holds the lock, so the lock of
- * a crashed holder is released after `ttlMs`. The lock uses the key `skerry/lock/NAME`.
+ * a crashed holder is released after `ttlMs`. The lock's keys start with `skerry/lock/NAME`.
  *
- * The lock excludes only clients with the same home region. A paused process can outlive its lease, so protect the
- * resource with the fencing token, {@link Hold.token}.
+ * Without `scope: 'global'`, the lock excludes only clients with the same home region. A paused process can outlive its
+ * lease, so protect the resource with the fencing token, {@link Hold.token}.
  */
-export async function lock(db: HoldDb, name: string, options?: HoldOptions): Promise<Hold>;
+export async function lock(db: HoldDb, name: string, options?: Omit<LockOptions, 'wait'>): Promise<Hold>;
+/** Acquires the lock `name`, and returns null only if `wait` is false. */
+export async function lock(db: HoldDb, name: string, options: LockOptions): Promise<Hold | null>;
 export async function lock(
   db: HoldDb,
   name: string,
-  { wait = true, ...options }: LockOptions = {},
+  { wait = true, scope, holder, ...options }: LockOptions = {},
 ): Promise<Hold | null> {
-  return take(db, { key: `skerry/lock/${name}`, valueOf: (holder) => holder, wait }, options);
+  const key = `skerry/lock/${name}`;
+  if (checkScope(scope) === 'global') return acquire(globalLock(db, key), { holder: holder ?? null, wait }, options);
+  const valueOf = (id: string): string => (holder === undefined ? id : `${id} ${holder}`);
+  return take(db, { key, valueOf, holderIn, wait }, options);
+}
+
+function holderIn(value: string): string | null {
+  return value.includes(' ') ? value.slice(value.indexOf(' ') + 1) : null;
 }

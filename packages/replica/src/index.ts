@@ -1,9 +1,9 @@
 export { MemoryStorage } from './store/memory-storage.ts';
 export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
-export { features, namesFeature } from './state/features.ts';
-export { decodeChanges, resolveChange } from './state/feed.ts';
-export { decodeRegionEntry } from './state/region-entry.ts';
+export { epochFeature, idempotencyFeature, features, namesFeature } from './state/features.ts';
+export { decodeChanges, resolveChange } from './state/values/feed.ts';
+export { decodeRegionEntry } from './state/regions/region-entry.ts';
 export {
   StorageCorruptError,
   StorageFailedError,
@@ -36,8 +36,10 @@ export {
   type RequestHandle,
 } from './turn/replica-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
+export { answerQuery } from './reads/history-queries.ts';
+export { HistoryReader } from './state/history/reader.ts';
 export { Replica } from './replica.ts';
-export { isOfKey, positionsOfKey } from './state/seen-in.ts';
+export { isOfKey, positionsOfKey } from './state/regions/seen-in.ts';
 export { closedWayBack, storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
@@ -51,5 +53,5 @@ export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
 export type { PeerMessage } from './turn/peer-message.ts';
 export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
 export { Pace, type Flow } from './turn/pace.ts';
-export { orderIn } from './state/lease-order.ts';
+export { orderIn } from './state/leases/lease-order.ts';
 export { leaseKeysIn, leaseQueryRequest, withGrantRecord, type LeaseKeys } from './writes/lease-keys.ts';

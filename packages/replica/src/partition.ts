@@ -21,6 +21,7 @@ import { Proposals } from './writes/proposals.ts';
 import type { StoredLog } from './group/stored-log.ts';
 import { ReadAhead } from './offline/read-ahead.ts';
 import { Reads, type WaitingRead } from './group/reads.ts';
+import { Staleness } from './group/staleness.ts';
 import { SnapshotReceiver } from './group/snapshot-receiver.ts';
 import { SnapshotSender } from './group/snapshot-sender.ts';
 import { decodeBatch } from './state/batch.ts';
@@ -30,6 +31,7 @@ import { StateMachine, type StateOptions } from './state/state-machine.ts';
 import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
 import { carryOut, type AfterDisk } from './after-disk.ts';
+import { LinkCounters } from './group/core.ts';
 
 export interface PartitionOptions {
   readonly id: PartitionId;
@@ -54,11 +56,13 @@ export class Partition implements OfflineCore {
   readonly departure: Departure;
   readonly division: Division;
   readonly links: RegionLinks;
+  readonly linkCounters: LinkCounters = new LinkCounters();
   readonly causality: CausalityWaits;
   readonly readAhead: ReadAhead = new ReadAhead();
   readonly views: LocalViews = new LocalViews(this);
   readonly receiver: SnapshotReceiver;
   readonly heldKeys: HeldKeys = new HeldKeys(this);
+  readonly staleness: Staleness = new Staleness(this);
   readonly turn: Turn;
   readonly clock: HybridClock;
   state: StateMachine;
@@ -72,7 +76,7 @@ export class Partition implements OfflineCore {
   appliedDurable: number;
   readonly #reads: Reads;
   readonly #sender: SnapshotSender;
-  readonly #log: StoredLog;
+  readonly log: StoredLog;
   readonly #events: PartitionEvents<Partition>;
   readonly #committed: Committed;
   #generation: number;
@@ -86,16 +90,11 @@ export class Partition implements OfflineCore {
     this.clock = clock;
     this.#events = events;
     this.#committed = new Committed(turn);
-    this.#sender = new SnapshotSender({
-      turn,
-      partition: id,
-      storage: turn.store.durableSource,
-      onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
-    });
+    this.#sender = new SnapshotSender(turn, id, (to, ok) => this.raft.reportSnapshot(to, ok));
     const { generation, state, log, raft } = openGroup(turn, id, () => this.#sender.newest());
     this.#generation = generation;
     this.state = state;
-    this.#log = log;
+    this.log = log;
     this.raft = raft;
     this.config = state.header.config;
     this.clusterTime = new ClusterTime(state.header.clusterMs, turn.now.monoMs);
@@ -106,13 +105,10 @@ export class Partition implements OfflineCore {
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
     this.#reads = new Reads(this.raft);
     this.proposals = new Proposals(this);
-    this.writes = new Writes(this, (keys, run, isOpen) =>
-      this.gates.wait(
-        keys.flatMap((key) => this.pending.ofKey(key)),
-        run,
-        isOpen,
-      ),
-    );
+    this.writes = new Writes(this, {
+      isEmpty: () => this.pending.count === 0,
+      wait: (keys, run, isOpen) => this.gates.wait(this.pending.ofKeys(keys), run, isOpen),
+    });
     this.promotions = new Promotions(this);
     this.membership = new Membership(this);
     this.departure = new Departure(this);
@@ -155,12 +151,12 @@ export class Partition implements OfflineCore {
       case 'raft':
       case 'raftOf': {
         const heard = this.departure.heard(from, message);
-        if (heard !== null) this.raft.step(heard);
-        return;
+        if (heard === null) return;
+        this.staleness.received(from, heard);
+        return this.raft.step(heard);
       }
       case 'forward':
-        this.proposals.receive(from, message);
-        return;
+        return this.proposals.receive(from, message);
       case 'forwardRefused':
         this.writes.refused(message);
         return;
@@ -273,6 +269,11 @@ export class Partition implements OfflineCore {
     this.#sender.flush();
   }
 
+  /** Applies what the stored log has committed, so that the first local read after a restart sees it. */
+  replay(): void {
+    if (this.log.storedCommit > this.state.applied) this.#drain();
+  }
+
   /** `effect` is carried out once the disk has all that was written until now. */
   afterDisk(effect: AfterDisk): void {
     this.turn.whenDurable(this, effect);
@@ -302,8 +303,8 @@ export class Partition implements OfflineCore {
     if (output.persist !== null) {
       const { id, hardState, entries, snapshot } = output.persist;
       if (snapshot !== null) this.#install(snapshot);
-      if (hardState !== null) this.#log.putHardState(hardState);
-      this.#log.append(entries);
+      if (hardState !== null) this.log.putHardState(hardState);
+      this.log.append(entries);
       this.afterDisk({ kind: 'logWritten', id });
     }
     if (output.messagesAfterPersist.length > 0)
@@ -334,7 +335,9 @@ export class Partition implements OfflineCore {
   #apply(entry: Entry, config: ConfigState | null): boolean {
     if (entry.kind === 'normal') {
       const decoded = decodeBatch(entry.data);
+      this.links.outbound.commitTimes.follow(this.state);
       const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
+      this.links.outbound.commitTimes.applied(this.state, decoded.wallMs);
       if (this.isLeader) this.proposals.applied(entry.index, decoded.commands);
       this.clock.observe(this.state.header.clock);
       // What an earlier leader wrote also sets back one that had counted on by itself.
@@ -409,7 +412,7 @@ export class Partition implements OfflineCore {
     this.division.restart();
     this.turn.saveState();
     this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.receiver.stagedGeneration));
-    this.#log.forget(this.raft.status());
+    this.log.forget(this.raft.status());
   }
 
   /** The staged generation becomes the state, in the batch that also resets the log. */
@@ -420,7 +423,7 @@ export class Partition implements OfflineCore {
     this.#committed.clear();
     this.#generation = this.receiver.stagedGeneration;
     store.put(raftKeys(this.id).generation, Uint8Array.of(this.#generation));
-    this.#log.reset({ index: logIndex(snapshot.index), term: term(snapshot.term), config: snapshot.config });
+    this.log.reset({ index: logIndex(snapshot.index), term: term(snapshot.term), config: snapshot.config });
     this.receiver.switched();
     this.#snapshotInstalled = true;
     const wasHere = this.isHere;
@@ -472,22 +475,17 @@ export class Partition implements OfflineCore {
   }
 
   #compactIfDue(): void {
-    const to = Math.min(this.appliedDurable, this.#log.surplusEnd(this.turn.options.limits));
-    if (to < this.#log.firstIndex()) return;
-    this.#log.compact(logIndex(to));
+    const to = Math.min(this.appliedDurable, this.log.surplusEnd(this.turn.options.limits));
+    if (to < this.log.firstIndex()) return;
+    this.log.compact(logIndex(to));
     this.raft.compacted(logIndex(to));
     this.state.trimFeed(to);
-  }
-
-  /** Data of an entry of the log, which must have it. */
-  entryData(index: number): Uint8Array {
-    return this.#log.entry(logIndex(index)).data;
   }
 
   get counts(): { readonly snapshotsUnderWay: number; readonly logBytes: number; readonly readsWaiting: number } {
     return {
       snapshotsUnderWay: this.#sender.activeCount,
-      logBytes: this.#log.bytes,
+      logBytes: this.log.bytes,
       readsWaiting: this.#reads.waitingCount,
     };
   }

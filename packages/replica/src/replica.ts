@@ -3,11 +3,11 @@ import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
 import { Growth } from './admin/growth.ts';
 import { seenOfRoots } from './admin/seen-of-roots.ts';
-import { Hearsay } from './placement/hearsay.ts';
+import { GossipMembership } from './placement/gossip-membership.ts';
 import { Splits } from './placement/splits.ts';
-import { Conflicts } from './reads/conflicts.ts';
+import { countConflict, type ConflictTotal } from './reads/conflicts.ts';
 import { isNothing } from './turn/effects.ts';
-import { noFeatures } from './turn/features.ts';
+import { HistoryReads } from './reads/history-reads.ts';
 import { KeyReads } from './reads/key-reads.ts';
 import { Lists } from './reads/lists.ts';
 import { Partition } from './partition.ts';
@@ -22,17 +22,20 @@ import type { LogBatch } from './ports/link.ts';
 import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, ReplicaOptions, RequestHandle, Seen } from './turn/replica-api.ts';
 import type { ClientRequest, NodeStatus, RegionStatus } from '@skerry/api';
+import { leasedKeys } from './admin/eviction-preview.ts';
 import { rotated } from './turn/rotated.ts';
-import { Requests } from './requests.ts';
 import { startRecording, type OpenRecording } from './stored-values.ts';
-import { Spread } from './spread.ts';
+import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
 import { Transactions } from './transactions/transactions.ts';
 import { Turn } from './turn/turn.ts';
 import { partitionMetrics } from './admin/metrics.ts';
 import { Watches } from './reads/watches.ts';
-import { Batcher, batchings } from './turn/batcher.ts';
+import { SaveSchedule } from './store/save-schedule.ts';
+import { isVoterFrame } from './regions/link-message.ts';
+import { VotingRegions } from './voters/voting-regions.ts';
 import type { PartitionEvents } from './group/events.ts';
+import { PeerRequests } from './turn/peer-requests.ts';
 
 /** Longer than it takes a node to notice that its disk is full, which it looks at once a second. */
 const fullHandOverMs = 3_000;
@@ -49,22 +52,24 @@ export class Replica {
   readonly #watches: Watches;
   readonly #keyReads: KeyReads;
   readonly #lists: Lists;
+  readonly #historyReads: HistoryReads;
   readonly #admin: Admin;
   readonly #regions: RegionDirectory;
-  readonly #conflicts: Conflicts;
+  readonly #conflicts: Map<string, ConflictTotal> = new Map();
   readonly #transactions: Transactions;
-  readonly #requests: Requests;
   readonly #places: Places;
   readonly #mover: Mover;
   readonly #leaders: Leaders;
-  readonly #spread: Spread;
+  readonly #router: RequestRouter;
   readonly #splits: Splits;
-  readonly #hearsay: Hearsay;
+  readonly #gossipMembership: GossipMembership;
   readonly #growth: Growth;
+  readonly #voters: VotingRegions;
   #stampsAhead = 0;
+  #conflictsDropped = 0;
   readonly #underWay: { readonly id: number; readonly sinceMs: number }[] = [];
   #flushes = 0;
-  readonly #saves: Batcher = new Batcher(batchings.save);
+  readonly #saves: SaveSchedule;
   #lastDurableMs = 0;
 
   constructor(options: ReplicaOptions, storage: StorageSource, now: Now) {
@@ -74,19 +79,20 @@ export class Replica {
       Math.max(0, ...this.#partitions.map(({ clusterTime }) => clusterTime.at(this.#turn.now.monoMs)));
     this.#clock = new HybridClock(options.replica);
     this.#quorumless = new Quorumless(this.#turn, this.#clock);
-    this.#saves.sent(now.monoMs);
+    this.#saves = new SaveSchedule(options, now.monoMs);
     this.#partitions = this.#openAll();
+    this.#turn.regionHistory = () => (this.#partitions[0] as Partition).state.header.history;
     this.#places = new Places(this.#turn, this.#partitions, {
-      onAway: (partition) => this.#spread.moveAway(partition),
+      onAway: (partition) => this.#router.moveAway(partition),
       onHeardOf: (slice) => this.#splits.heardOf(slice),
-      onLed: (groups) => this.#hearsay.spread(groups),
+      onLed: (groups) => this.#gossipMembership.spread(groups),
     });
-    this.#hearsay = new Hearsay(this.#turn, this.#places, () => this.#admin.topologyChanged());
+    this.#gossipMembership = new GossipMembership(this.#turn, this.#places, () => this.#admin.topologyChanged());
     const placed = { partitions: this.#partitions, places: this.#places };
     this.#splits = new Splits(this.#turn, {
       ...placed,
       open: (id) => this.#open(id),
-      onDue: () => this.#spread.updateWatches(),
+      onDue: () => this.#router.updateWatches(),
       onSplit: (half, whole) => this.#onSplit(half, whole),
     });
     this.#mover = new Mover(this.#turn, this.#partitions, this.#places);
@@ -94,35 +100,34 @@ export class Replica {
     this.#transactions = new Transactions(this.#partitions, {
       isAway: (partition) => this.#places.isAway(partition),
       leaderOf: (partition) => this.#places.leaderOf(partition),
-      look: (key, asking) => this.#spread.look(key, asking),
+      look: (key, asking) => this.#router.look(key, asking),
     });
     this.#watches = new Watches(this.#turn, this.#partitions);
-    this.#keyReads = new KeyReads(this.#turn);
-    this.#conflicts = new Conflicts(this.#partitions);
+    const peerRequests = new PeerRequests(this.#turn);
+    this.#keyReads = new KeyReads(this.#turn, this.#partitions, peerRequests);
     this.#lists = new Lists(this.#turn, this.#partitions);
+    this.#historyReads = new HistoryReads(this.#turn, this.#partitions);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
     this.#growth = new Growth(this.#turn, { ...placed, admin: this.#admin });
-    this.#regions = new RegionDirectory(this.#turn, placed, (from, count) => this.#growth.heardOf(from, count));
-    this.#requests = new Requests(this.#turn, {
-      partitions: this.#partitions,
+    this.#regions = new RegionDirectory(this.#turn, { ...placed, admin: this.#admin, growth: this.#growth });
+    this.#router = new RequestRouter(this.#turn, {
+      ...placed,
+      peerRequests,
       transactions: this.#transactions,
       quorumless: this.#quorumless,
       watches: this.#watches,
       keyReads: this.#keyReads,
       lists: this.#lists,
-      conflicts: this.#conflicts,
+      historyReads: this.#historyReads,
       admin: this.#admin,
       regions: this.#regions,
       growth: this.#growth,
-    });
-    this.#spread = new Spread(this.#turn, {
-      ...placed,
-      requests: this.#requests,
-      watches: this.#watches,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
       onSeen: (seen) => this.#regions.seenElsewhere(seen),
     });
+    this.#voters = new VotingRegions(this.#turn, { ...placed, path: this.#router });
     this.#admin.membersChanged();
+    for (const partition of this.#partitions) partition.replay();
     // Requests may come before the first tick, and what is left here of a partition that has moved away is old.
     this.#places.tick();
   }
@@ -132,7 +137,8 @@ export class Replica {
     const partitions = Array.from({ length: slices.count }, (_, index) => this.#open(index as PartitionId));
     if (options.restoredAs === undefined) return partitions;
     const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
-    restored.note(options.restoredAs, logs);
+    const terms = partitions.map(({ raft }) => raft.status().term);
+    restored.note(options.restoredAs, logs, terms);
     this.#quorumless.beginAnew();
     return partitions;
   }
@@ -141,14 +147,15 @@ export class Replica {
   #open(id: PartitionId): Partition {
     const events: PartitionEvents<Partition> = {
       onApplied: (partition, batch) => {
+        this.#turn.restored.applied(partition.id, partition.state.header);
         this.#watches.applied(partition, batch);
         this.#transactions.applied(partition, batch);
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
         this.#regions.applied();
         this.#stampsAhead += batch.stampsAhead;
-        for (const conflict of batch.conflicts) this.#conflicts.count(conflict);
-        this.#conflicts.droppedCount += batch.conflictsDropped;
+        for (const conflict of batch.conflicts) countConflict(this.#conflicts, conflict);
+        this.#conflictsDropped += batch.conflictsDropped;
       },
       onInstalled: (partition) => {
         this.#watches.installed(partition);
@@ -161,7 +168,6 @@ export class Replica {
         this.#partitions[id]?.clear();
         this.#partitions[id] = this.#open(id);
         this.#saveState();
-        this.#regions.adopt(this.#partitions[id]);
         this.#admin.membersChanged();
       },
       onTopology: () => this.#admin.topologyChanged(),
@@ -170,16 +176,15 @@ export class Replica {
   }
 
   #onSplit(half: Partition, whole: PartitionId): void {
-    this.#regions.adopt(half);
     this.#regions.applied();
     this.#admin.membersChanged();
-    this.#spread.split(half.id, whole);
+    this.#router.split(half.id, whole);
   }
 
   /** A client asks; exactly one answer comes out of a later flush, except for a watch, which gets many. */
   request(handle: RequestHandle, request: ClientRequest, now: Now): void {
     this.#turn.now = now;
-    this.#spread.request(handle, request);
+    if (!this.#voters.take(handle, request)) this.#router.request(handle, request);
   }
 
   /**
@@ -188,12 +193,13 @@ export class Replica {
    */
   watchReady(handle: RequestHandle, now: Now): void {
     this.#turn.now = now;
-    this.#spread.ready(handle);
+    this.#router.ready(handle);
   }
 
   /** The asker is gone: no answer is wanted any more. A write that is under way may still be applied. */
   cancel(handle: RequestHandle): void {
-    this.#spread.cancel(handle);
+    this.#voters.cancel(handle);
+    this.#router.cancel(handle);
   }
 
   receive(from: NodeId, message: PeerMessage, now: Now): void {
@@ -203,8 +209,13 @@ export class Replica {
       this.#turn.roundTrips.measured(from, message.sentMs);
       return this.#turn.clocks.told(from, message);
     }
-    if (message.kind === 'gossip') return this.#hearsay.receive(from, message.message);
+    if (message.kind === 'epoch') return this.#turn.epoch.adopt(message.epoch);
+    if (message.kind === 'relay' && isVoterFrame(message.frame))
+      return this.#voters.messenger.receive(message.region, message.frame, message.note);
+    if (message.kind === 'gossip') return this.#gossipMembership.receive(from, message.message);
     if (message.kind === 'unreached') return this.#leaders.connectivity.receive(from, message.members);
+    if (message.kind === 'removed') return this.#admin.toldRemoved(message.index);
+    if (message.kind === 'synchronized') return this.#regions.synchronization.reported();
     if (message.kind === 'peerState') {
       if (message.storageFull) this.#turn.peersFull.add(from);
       else this.#turn.peersFull.delete(from);
@@ -214,21 +225,25 @@ export class Replica {
       if (this.#places.hear(from, message.groups)) this.#admin.topologyChanged();
       return;
     }
-    if (this.#spread.shares.receive(from, message)) return;
+    if (this.#router.subRequests.receive(from, message)) return;
     const { slices } = this.#turn;
     const partition = this.#partitions[isOfGroup(message) ? message.partition : (slices.idOf(message.partition) ?? -1)];
     if (partition === undefined || !slices.has(partition.id) || !this.#places.isFor(partition.id, message)) return;
+    if (message.kind === 'progress') return this.#regions.progress.receive(partition.id, message);
     if (!this.#keyReads.receive(partition, from, message)) partition.receive(from, message);
   }
 
   /** A connection to `node` is up, over which messages can be sent. It says that it understands `features`. */
-  peerUp(node: NodeId, now: Now, features: ReadonlySet<string> = noFeatures): void {
+  peerUp(node: NodeId, now: Now, features: ReadonlySet<string> = new Set()): void {
     this.#turn.now = now;
     this.#turn.connected.add(node);
     this.#turn.featuresOf.set(node, features);
+    this.#turn.historyDefault.peerUp(features);
     this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
     for (const partition of this.#partitions) partition.peerUp(node);
     this.#places.peerUp();
+    this.#turn.epoch.announce(this.#admin.members);
+    this.#regions.synchronization.peerUp(node, features);
   }
 
   /** It is gone. `reset`: the other side closed or reset it (its process probably ended), rather than a timeout. */
@@ -238,13 +253,14 @@ export class Replica {
     this.#turn.featuresOf.delete(node);
     this.#turn.roundTrips.peerDown(node);
     for (const partition of this.#partitions) partition.peerDown(node, reset);
-    this.#spread.shares.peerDown(node);
+    this.#router.subRequests.peerDown(node);
   }
 
   /** A frame of another region, for whichever node leads its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array, now: Now): void {
     this.#turn.now = now;
-    this.#regions.receiveFrame(from, frame);
+    if (isVoterFrame(frame)) this.#voters.messenger.receive(from, frame, false);
+    else this.#regions.receiveFrame(from, frame);
   }
 
   /** Entries of another region's log, as the link's log has them. */
@@ -261,12 +277,12 @@ export class Replica {
 
   regionUp(region: RegionId, now: Now): void {
     this.#turn.now = now;
-    this.#regions.regionUp(region);
+    for (const { links } of this.#partitions) links.regionUp(region);
   }
 
   regionDown(region: RegionId, now: Now): void {
     this.#turn.now = now;
-    this.#regions.regionDown(region);
+    for (const { links } of this.#partitions) links.regionDown(region);
   }
 
   /** What this node has applied, for the sessions of its clients. */
@@ -285,13 +301,29 @@ export class Replica {
     return this.#regions.status();
   }
 
+  /** The keys that the region's eviction would delete, a few milliseconds of work per step. */
+  leasedKeys(region: RegionId): Iterable<readonly string[]> {
+    return leasedKeys(this.#places.hosted, region);
+  }
+
+  /** An operator declares that no other region has data that this one lacks. */
+  declareFirstRegion(now: Now): void {
+    this.#turn.now = now;
+    this.#regions.synchronization.declare();
+  }
+
+  /** The voting regions as this node has applied them. Unlike the `voters` operation, this needs no quorum and may be stale. */
+  votingRegions(): ReturnType<VotingRegions['localStatus']> {
+    return this.#voters.localStatus();
+  }
+
   placementWarnings(): PlacementWarning[] {
     return placementWarnings(this.#places.table, this.#admin.members);
   }
 
   /** Conflicts recorded since the start, by reason and pair of regions. */
-  conflictCounts(): ReturnType<Conflicts['counts']> {
-    return this.#conflicts.counts();
+  conflictCounts(): readonly ConflictTotal[] {
+    return Array.from(this.#conflicts.values(), (total) => ({ ...total }));
   }
 
   /** Tests reach in here to break what no operation breaks. */
@@ -305,10 +337,9 @@ export class Replica {
    * happens earlier. What goes by the clock, such as heartbeats between regions, is late by as much, some tens of ms.
    */
   restTicks(): number {
-    if (this.#requests.openCount + this.#spread.openCount > 0 || this.#underWay.length > 0 || this.#turn.hasDeadlines)
-      return 0;
-    if (this.#turn.store.deferredCount > 0 || this.#turn.storageFull) return 0;
-    let ticks = this.#hearsay.restTicks();
+    if (this.#router.openCount + this.#voters.openCount > 0 || this.#underWay.length > 0) return 0;
+    if (this.#turn.hasDeadlines || this.#turn.store.deferredCount > 0 || this.#turn.storageFull) return 0;
+    let ticks = this.#gossipMembership.restTicks();
     for (const partition of this.#partitions)
       if (!this.#places.isAtRest(partition)) ticks = Math.min(ticks, partition.restTicks());
     return ticks;
@@ -333,7 +364,7 @@ export class Replica {
     this.#turn.clocks.tick();
     this.#turn.runDeadlines();
     this.#admin.tick();
-    this.#hearsay.tick(this.#admin.members);
+    this.#gossipMembership.tick(this.#admin.members);
     this.#mover.tick(this.#admin.members);
     this.#growth.tick();
     this.#splits.tick();
@@ -341,7 +372,9 @@ export class Replica {
     this.#leaders.connectivity.tick(this.#admin.members);
     this.#leaders.tick();
     this.#regions.tick();
-    this.#spread.shares.tick();
+    this.#voters.tick();
+    this.#watches.tick();
+    this.#router.subRequests.tick();
   }
 
   /** Batch `id` and all before it are durable. */
@@ -373,8 +406,10 @@ export class Replica {
   /** Work was left over, for a turn that comes after whatever waits now. */
   get isBehind(): boolean {
     return (
-      this.#spread.isBehind ||
+      this.#router.isBehind ||
+      this.#voters.isBehind ||
       this.#lists.isBehind ||
+      this.#historyReads.isBehind ||
       this.#watches.isBehind ||
       this.#partitions.some(({ isBehind }) => isBehind)
     );
@@ -390,27 +425,29 @@ export class Replica {
     const { store } = this.#turn;
     this.#turn.hasApplied = false;
     this.#turn.hasSentState = false;
-    this.#spread.flush();
+    this.#voters.begin();
+    this.#router.flush();
     if (this.#quorumless.flush() && this.#turn.slices.isSplit) this.#regions.applied();
     this.#transactions.begin();
     for (const partition of rotated(this.#partitions, ++this.#flushes)) partition.flush();
     for (const { id } of this.#transactions.passOn()) this.#partitions[id]?.flush();
     this.#splits.flush();
+    this.#voters.applied();
     this.#lists.flush();
+    this.#historyReads.flush();
     this.#watches.flush();
-    if (store.deferredCount > 0 && !this.#saves.waits(now.monoMs, { bytes: store.deferredBytes })) this.#saveState();
+    if (this.#saves.isDue(now.monoMs, store, this.#partitions)) this.#saveState();
     const batch = store.takeBatch();
     if (batch !== null) this.#underWay.push({ id: batch.id, sinceMs: now.monoMs });
-    const answers = this.#spread.shares.passOn();
-    const messages = this.#turn.takeMessages();
+    const answers = this.#regions.synchronization.marked(this.#voters.holdBack(this.#router.takeAnswers()));
     const directory = this.#admin.takeDirectory();
+    if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
+    const messages = this.#turn.takeMessages();
     if (directory !== null) this.#regions.setMembers(directory);
     const link = this.#turn.link.take();
     const regions = this.#regions.take();
-    const effects = { batch, messages, answers, directory, link, regions };
-    if (isNothing(effects)) return null;
-    for (const { handle, answer } of answers) if (answer.kind !== 'watch') this.#spread.answered(handle);
-    return effects;
+    const effects = { batch, messages, answers, parked: this.#voters.takeParked(), directory, link, regions };
+    return isNothing(effects) ? null : effects;
   }
 
   /**
@@ -427,6 +464,10 @@ export class Replica {
     return this.#turn.regionKnows(feature);
   }
 
+  get isRemoved(): boolean {
+    return this.#admin.isRemoved;
+  }
+
   status(): NodeStatus {
     return this.#admin.status();
   }
@@ -438,15 +479,20 @@ export class Replica {
 
   /** Counters (names end in `_total`) and gauges, flat; the server exports them with the prefix `skerry_`. */
   metrics(): Readonly<Record<string, number>> {
-    const ofPartitions = partitionMetrics(this.#partitions.filter(({ id }) => !this.#places.isAway(id)));
+    const ofPartitions = partitionMetrics(this.#places.hosted);
     return {
       ...ofPartitions,
-      ...this.#requests.metrics(),
+      ...this.#router.metrics(),
+      ...this.#voters.metrics(),
       // Those for holders elsewhere, too.
       pending_writes: this.#partitions.reduce((sum, { pending }) => sum + pending.count, 0),
       watches_open: this.#watches.count,
-      region_frames_malformed_total: this.#regions.malformedCount + ofPartitions.region_frames_malformed_total,
-      conflicts_dropped_total: this.#conflicts.droppedCount,
+      region_frames_malformed_total:
+        this.#regions.malformedCount +
+        this.#voters.messenger.malformedCount +
+        ofPartitions.region_frames_malformed_total,
+      conflicts_dropped_total: this.#conflictsDropped,
+      region_synchronized: this.#turn.isSynchronized ? 1 : 0,
       region_stamps_ahead_total: this.#stampsAhead,
       clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,
       clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
@@ -479,7 +525,7 @@ export class Replica {
   }
 
   #saveState(): void {
-    this.#saves.sent(this.#turn.now.monoMs);
+    this.#saves.saved(this.#turn.now.monoMs);
     for (const { state } of this.#partitions) state.save();
     this.#turn.store.promoteDeferred();
     for (const partition of this.#partitions)

@@ -1,11 +1,10 @@
-import { partitionId, type NodeId, type RegionId, type ReplicaId } from '@skerry/base';
-import { raftKeys, stateKeys } from './store/keys.ts';
+import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
 import { logStart } from './group/open-group.ts';
 import type { StorageReader } from './ports/storage.ts';
-import { isPlacedElsewhere } from './state/placement.ts';
-import { decodeHeader, type StateHeader } from './state/header.ts';
+import { isPlacedElsewhere } from './state/cluster/placement.ts';
 import { storedRoots } from './turn/slices.ts';
-import { namesFeature, splitFeature } from './state/features.ts';
+import { namesFeature, revisionsFeature, splitFeature } from './state/features.ts';
+import { storedHeaders } from './state/stored.ts';
 
 /** What the records of a replica say of how it was set up. */
 export interface StoredFacts {
@@ -20,11 +19,8 @@ export interface StoredFacts {
   readonly isEmpty: boolean;
 }
 
-/** The headers of all partitions are written together, so their number is that of the partitions. */
 export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredFacts {
-  const headers: StateHeader[] = [];
-  for (let header = headerOf(storage, 0); header !== null; header = headerOf(storage, headers.length))
-    headers.push(header);
+  const headers = storedHeaders(storage);
   const roots = storedRoots(storage) ?? headers.length;
   const [first] = headers;
   const [node = null] = [...(first?.admitted ?? [])].find(([, incarnation]) => incarnation === replica) ?? [];
@@ -46,20 +42,13 @@ export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredF
 }
 
 /** The feature in these records that 0.1 cannot read, or null. */
-export function closedWayBack(storage: StorageReader): 'split' | 'names' | null {
-  for (let partition = 0; ; partition++) {
-    const header = headerOf(storage, partition);
-    if (header === null) return null;
-    if (header.features.has(splitFeature)) return 'split';
-    if (header.features.has(namesFeature)) return 'names';
+export function closedWayBack(storage: StorageReader): 'revisions' | 'split' | 'names' | null {
+  for (const { features } of storedHeaders(storage)) {
+    if (features.has(revisionsFeature)) return 'revisions';
+    if (features.has(splitFeature)) return 'split';
+    if (features.has(namesFeature)) return 'names';
   }
-}
-
-function headerOf(storage: StorageReader, number: number): StateHeader | null {
-  const partition = partitionId(number);
-  const generation = storage.get(raftKeys(partition).generation)?.[0] ?? 0;
-  const record = storage.get(stateKeys(partition, generation).header);
-  return record === undefined ? null : decodeHeader(record);
+  return null;
 }
 
 /** Log entries are under `l`, pending writes under `w`. */

@@ -2,13 +2,14 @@ import { compareText, partitionId } from '@skerry/base';
 import type { ConflictEntry, ListEntry } from '@skerry/api';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import type { StorageReader } from './ports/storage.ts';
-import { decodeHeader, ownerOf } from './state/header.ts';
-import { decodeKeyRecord } from './state/key-record.ts';
-import { conflictEntry, decodeConflict } from './state/ledger.ts';
+import { ownerOf } from './state/header.ts';
+import { decodeKeyRecord } from './state/values/key-record.ts';
+import { conflictEntry, decodeConflict } from './state/values/ledger.ts';
 import { Recording, type RecordedKey } from './state/recording.ts';
 import type { StateMachine } from './state/state-machine.ts';
-import { split, viewOf } from './state/view.ts';
-import { prefixEnd, raftKeys, stateKeys, type StateKeys } from './store/keys.ts';
+import { storedHeaders, activeKeys, userRange } from './state/stored.ts';
+import { split, viewOf } from './state/values/view.ts';
+import type { StateKeys } from './store/keys.ts';
 import { scanOver } from './store/scan-over.ts';
 
 /** The committed state of one partition, as of one moment: that of the storage view it is read from. */
@@ -25,23 +26,14 @@ export interface StoredPartition {
   readonly newer?: readonly RecordedKey[];
 }
 
-/** Headers of all partitions are written together: there are as many as partitions, or none. */
 export function storedPartitions(view: StorageReader): StoredPartition[] {
-  const found: StoredPartition[] = [];
-  for (;;) {
-    const partition = partitionId(found.length);
-    const keys = stateKeys(partition, view.get(raftKeys(partition).generation)?.[0] ?? 0);
-    const header = view.get(keys.header);
-    if (header === undefined) return found;
-    const decoded = decodeHeader(header);
-    found.push({
-      partition,
-      applied: decoded.applied,
-      keys,
-      modulus: decoded.split.modulus,
-      owns: ownerOf(partition, decoded),
-    });
-  }
+  return storedHeaders(view).map((header, partition) => ({
+    partition,
+    applied: header.applied,
+    keys: activeKeys(view, partition),
+    modulus: header.split.modulus,
+    owns: ownerOf(partitionId(partition), header),
+  }));
 }
 
 /** A key with its value; `lease`: the one that it hangs on. */
@@ -53,8 +45,7 @@ export function* storedEntries(
   { keys, owns, newer = [] }: StoredPartition,
   prefix: string,
 ): Generator<StoredEntry, void, undefined> {
-  const end = prefixEnd(prefix);
-  const range = { from: keys.user(prefix), to: end === null ? keys.userTo : keys.user(end) };
+  const range = userRange(keys, prefix);
   const over = new Map(
     newer.filter(([key]) => key.startsWith(prefix)).map(([key, record]) => [keys.user(key), record]),
   );

@@ -6,28 +6,26 @@ const slicePauseMs = 50;
 /** Node fires a longer timer at once. */
 const timerMsMax = 2 ** 31 - 1;
 
+interface ScrubOptions {
+  readonly scrub: (options: { budgetMs: number }) => ScrubProgress;
+  /** Between two rounds; 0: no scrubbing. */
+  readonly intervalMs: number;
+  readonly onFailure: (cause: unknown) => void;
+}
+
 /** Reads all stored records round and round, so that rot is found while the peers still have what it hit. */
 export class BackgroundScrub {
-  readonly #scrub: (options: { readonly budgetMs: number }) => ScrubProgress;
-  readonly #intervalMs: number;
-  readonly #onFailure: (cause: unknown) => void;
+  readonly #options: ScrubOptions;
   #timer: NodeJS.Timeout | null = null;
   rounds = 0;
   recordsChecked = 0;
 
-  constructor(options: {
-    readonly scrub: (options: { readonly budgetMs: number }) => ScrubProgress;
-    /** Between two rounds; 0: no scrubbing. */
-    readonly intervalMs: number;
-    readonly onFailure: (cause: unknown) => void;
-  }) {
-    this.#scrub = options.scrub;
-    this.#intervalMs = options.intervalMs;
-    this.#onFailure = options.onFailure;
+  constructor(options: ScrubOptions) {
+    this.#options = options;
   }
 
   start(): void {
-    if (this.#intervalMs > 0) this.#next(slicePauseMs);
+    if (this.#options.intervalMs > 0) this.#next(slicePauseMs);
   }
 
   stop(): void {
@@ -41,12 +39,12 @@ export class BackgroundScrub {
 
   #slice(): void {
     try {
-      const { wrapped, recordsChecked } = this.#scrub({ budgetMs: sliceBudgetMs });
+      const { wrapped, recordsChecked } = this.#options.scrub({ budgetMs: sliceBudgetMs });
       this.recordsChecked += recordsChecked;
       if (wrapped) this.rounds++;
-      this.#next(wrapped ? this.#intervalMs : slicePauseMs);
+      this.#next(wrapped ? this.#options.intervalMs : slicePauseMs);
     } catch (error) {
-      this.#onFailure(error);
+      this.#options.onFailure(error);
     }
   }
 }

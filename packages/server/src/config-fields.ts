@@ -44,9 +44,12 @@ export interface ServerConfig {
   readonly peers: readonly PeerAddress[];
   readonly bootstrap: readonly string[];
   readonly join: boolean;
+  readonly autoJoin: boolean;
+  readonly history: boolean;
   readonly regions: readonly RegionAddress[];
   readonly link: LinkKind;
   readonly natsServers: readonly string[];
+  readonly natsCredentialsFile: string | null;
   readonly advertiseClientUrl: string | null;
   readonly advertisePeerUrl: string | null;
   readonly advertiseAdminUrl: string | null;
@@ -69,6 +72,7 @@ export interface ServerConfig {
   readonly journalFileBytes: number;
   readonly scrubIntervalMs: number;
   readonly stopMsMax: number;
+  readonly stopWaitMsMax: number;
   readonly unsafeFaultInjection: boolean;
 }
 
@@ -216,6 +220,18 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     false,
     'Join an existing region instead of creating one. Add the node with skerry member add.',
   ),
+  autoJoin: optional(
+    'boolean',
+    z.boolean(),
+    false,
+    'A node without data joins its existing region, or is rebuilt, once every partition has a healthy majority. Set it on all nodes.',
+  ),
+  history: optional(
+    'boolean',
+    z.boolean(),
+    true,
+    'A new region records history, so it cannot run 0.2. In an existing region, use skerry history enable or disable.',
+  ),
   regions: optional(
     'regions',
     z.array(z.strictObject({ region: name, urls: z.array(webSocketUrl).max(64) })),
@@ -233,6 +249,16 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     z.array(natsUrl),
     [],
     'NATS servers, as nats://host:port or tls://host:port. Required when link is nats. The node uses one at a time.',
+  ),
+  natsCredentialsFile: optional(
+    'text',
+    // Paths appear in logs and in --print-config, so a secret in place of the path must not be accepted.
+    file.refine(
+      (path) => !/S[UAO][A-Z2-7]{50}|eyJ[\w-]+\.eyJ/.test(path ?? ''),
+      'must be the path of a file, not its contents',
+    ),
+    null,
+    'NATS credentials file (.creds), or a file with an NKey seed. The node reads it again for each connection.',
   ),
   advertiseClientUrl: optional(
     'text',
@@ -318,6 +344,9 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'frameBytesMax',
     'httpUnreadMs',
     'httpJsonBytesMax',
+    'idempotencyKeepMs',
+    'documentWorkMsMax',
+    'documentMemoryBytesMax',
   ]),
   peerLimits: overrides(defaultPeerLimits, 'Limits for connections within a region, as name=number pairs.', [
     'frameBytesMax',
@@ -341,6 +370,12 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     z.int().min(0),
     6 * 3_600_000,
     'Interval between checksum scans of all stored records; 0 disables them.',
+  ),
+  stopWaitMsMax: optional(
+    'number',
+    z.int().min(0),
+    0,
+    'How long a node keeps serving after SIGTERM while a partition would lose its quorum without it.',
   ),
   stopMsMax: live(
     optional(

@@ -50,7 +50,13 @@ const timerMsMax = 3 * 86_400_000;
 const frameBytesMax = 2 ** 30;
 /** 139 years, or 4 TiB. Sums of such values, and timestamps that include one, can still be encoded. */
 const numberMax = 2 ** 42;
-const timers: ReadonlySet<string> = new Set(['handshakeMs', 'redialMsMin', 'redialMsMax', 'httpUnreadMs']);
+const timers: ReadonlySet<string> = new Set([
+  'handshakeMs',
+  'redialMsMin',
+  'redialMsMax',
+  'httpUnreadMs',
+  'documentWorkMsMax',
+]);
 
 function capped<Group extends object>(group: Group): Group {
   const maxOf = (name: string): number =>

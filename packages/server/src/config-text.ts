@@ -1,4 +1,4 @@
-import { parseNumber } from './config-numbers.ts';
+import { parseQuantity } from '@skerry/base';
 
 /** How the text of a flag or an environment variable becomes a value. */
 export type ConfigFieldKind = 'text' | 'number' | 'boolean' | 'list' | 'peers' | 'regions' | 'overrides';
@@ -91,4 +91,9 @@ export function dashed(field: string, separator: string): string {
 
 export function environmentName(field: string): string {
   return `SKERRY_${dashed(field, '_').toUpperCase()}`;
+}
+
+/** `Ms` in the name of a setting allows units of time, and `Bytes` units of size. */
+function parseNumber(name: string, text: string): number {
+  return parseQuantity(/Ms(?![a-z])/.test(name) ? 'duration' : name.includes('Bytes') ? 'size' : 'plain', text);
 }

@@ -165,6 +165,11 @@ describe('loadConfig', () => {
     ['a region that is no pair', { regions: 'x=ws://b:1=2' }, /^regions: must be region=ws:/],
     ['a link that there is not', { link: 'pigeon' }, /^link: /],
     ['nats without a server', { link: 'nats' }, /^natsServers: is required when link is nats$/],
+    [
+      'a seed in place of the credentials file',
+      { natsCredentialsFile: `SU${'A'.repeat(56)}` },
+      /^natsCredentialsFile: must be the path of a file, not its contents$/,
+    ],
     ['an address that is none of NATS', { natsServers: 'ws://b:1' }, /^natsServers\.0: must be a nats:/],
     [
       'a link limit below two frames',

@@ -1,6 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { NodeStatus } from '@skerry/replica';
 import type { Logger } from 'pino';
+import { pollUntil } from './poll.ts';
 import type { OpenRequests } from './requests.ts';
 
 /** How long handing over leadership may take of a planned stop. */
@@ -23,8 +24,6 @@ export async function handOver(
   if (!leads()) return;
   const operation = { kind: 'transferLeadership', partition: null, to: null } as const;
   requests.ask({ operation, timeoutMs: Math.ceil(msMax) }, null);
-  const deadlineMs = performance.now() + msMax;
-  while (leads() && !isStopped() && performance.now() < deadlineMs)
-    await new Promise((resolve) => setTimeout(resolve, 5));
+  await pollUntil(() => !leads() || isStopped(), msMax);
   if (leads()) log.warn('leadership transfer timed out');
 }

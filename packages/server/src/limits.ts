@@ -22,6 +22,12 @@ export interface ClientLimits {
   readonly httpUnreadMs: number;
   /** Bytes of an HTTP request body that is not a value: swap, resolve, members. */
   readonly httpJsonBytesMax: number;
+  /** How long the region keeps the result of an HTTP write with an `Idempotency-Key`. */
+  readonly idempotencyKeepMs: number;
+  /** How long a worker may take to read or patch a document for HTTP, and how long a request may wait for a worker. */
+  readonly documentWorkMsMax: number;
+  /** Of each document worker, half for JavaScript and half for WebAssembly. */
+  readonly documentMemoryBytesMax: number;
 }
 
 export const defaultClientLimits: ClientLimits = {
@@ -36,6 +42,9 @@ export const defaultClientLimits: ClientLimits = {
   pingMs: 10_000,
   httpUnreadMs: 60_000,
   httpJsonBytesMax: 2 * 1_024 * 1_024,
+  idempotencyKeepMs: 24 * 3_600_000,
+  documentWorkMsMax: 10_000,
+  documentMemoryBytesMax: 512 * 1_024 * 1_024,
 };
 
 /** Limits of one connection between two nodes. */
@@ -48,6 +57,7 @@ export interface PeerLimits {
   readonly pingMs: number;
   /** A connection on which nothing came for this long is dead. */
   readonly deadMs: number;
+  /** The first timeout of each handshake step. It doubles each time that it expires, up to eight times this value. */
   readonly handshakeMs: number;
   /** First and longest pause between two attempts to connect; each is drawn at random from its upper half. */
   readonly redialMsMin: number;

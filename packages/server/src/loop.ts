@@ -24,8 +24,8 @@ export interface TurnLoopOptions {
   readonly tickMs: number;
   /** One frame for one peer. */
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
-  /** All answers of a turn. */
-  readonly answer: (answers: Effects['answers']) => void;
+  /** All responses of a turn, and the requests that began to wait for other regions. */
+  readonly answer: (answers: Effects['answers'], parked: Effects['parked']) => void;
   /** What the link to other regions is to carry. */
   readonly link: (effects: LinkEffects) => void;
   readonly onDirectory: (entries: readonly DirectoryEntry[]) => void;
@@ -111,7 +111,15 @@ export class TurnLoop {
   }
 
   request(handle: RequestHandle, request: ClientRequest): void {
-    this.#event((now) => this.#replica.request(handle, request, now));
+    // This is #event without its two closures, because it runs for every request.
+    if (this.#stopped) return;
+    try {
+      if (this.#now === null) this.#takeTicks((this.#now = this.#options.readClocks()), false);
+      this.#replica.request(handle, request, this.#now);
+      this.#schedule();
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   cancel(handle: RequestHandle): void {
@@ -152,6 +160,10 @@ export class TurnLoop {
     this.#guard(() => this.#flush());
   }
 
+  declareFirstRegion(): void {
+    this.#event((now) => this.#replica.declareFirstRegion(now));
+  }
+
   /** Stops the loop as if the replica had thrown `cause`. */
   fail(cause: unknown): void {
     if (this.#stopped) return;
@@ -190,11 +202,13 @@ export class TurnLoop {
   #schedule(): void {
     if (this.#flushScheduled || this.#stopped) return;
     this.#flushScheduled = true;
-    setImmediate(() => {
-      this.#flushScheduled = false;
-      this.#guard(() => this.#flush());
-    });
+    setImmediate(this.#flushAsScheduled);
   }
+
+  readonly #flushAsScheduled = (): void => {
+    this.#flushScheduled = false;
+    this.#guard(() => this.#flush());
+  };
 
   #flush(): void {
     this.#turns++;
@@ -209,7 +223,7 @@ export class TurnLoop {
     this.#ticked = false;
   }
 
-  #carryOut({ batch, messages, answers, directory, regions, link }: Effects): void {
+  #carryOut({ batch, messages, answers, parked, directory, regions, link }: Effects): void {
     // The disk first: it takes longest. The replica holds back whatever must not be sent before the disk is done.
     if (batch !== null) this.#submit(batch.id, batch.writes);
     for (const [to, list] of messages) this.#options.send(to, list);
@@ -217,7 +231,7 @@ export class TurnLoop {
     // A region is known to the link before something is sent to it.
     if (regions !== null) this.#options.onRegions(regions);
     if (link !== null) this.#options.link(link);
-    if (answers.length > 0) this.#options.answer(answers);
+    if (answers.length > 0 || parked.length > 0) this.#options.answer(answers, parked);
   }
 
   #submit(id: number, writes: Parameters<Storage['submit']>[0]): void {

@@ -1,12 +1,15 @@
 import type { Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { nodeId, regionId } from '@skerry/base';
 import type { Storage } from '@skerry/replica';
-import type { LiveCertificates } from '@skerry/sockets';
+import { portOf, type LiveCertificates } from '@skerry/sockets';
 import type { FolderStorage } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
 import type { ServerConfig } from './config.ts';
 import type { Fatal } from './fatal.ts';
 import type { MakeLink } from './links/node-link.ts';
+import type { Contact } from './peers/bootstrap-check.ts';
+import { peerProtocolVersion, type PeerHello } from './peers/handshake.ts';
+import { randomProcessId } from './random.ts';
 
 /** What the server needs of storage beyond the replica's port. */
 export type NodeStorage = Storage & Pick<FolderStorage, 'identity' | 'stats' | 'scrub' | 'pendingForMs'>;
@@ -29,6 +32,23 @@ export interface NodeServerParts {
   readonly onFatal: (fatal: Fatal) => void;
 }
 
+export function helloOf({ config, storage }: NodeServerParts): PeerHello {
+  return {
+    peerProtocolVersion,
+    cluster: config.cluster,
+    region: regionId(config.region),
+    node: nodeId(config.node),
+    replica: storage.identity.replica,
+    partitionCount: config.partitions,
+    process: randomProcessId(),
+  };
+}
+
+/** The configured peers, without this node. */
+export function contactsOf({ node: own, peers }: ServerConfig): Contact[] {
+  return peers.filter(({ node }) => node !== own).map(({ node, peerUrl }) => ({ node: nodeId(node), peerUrl }));
+}
+
 /** The configured addresses, or those at which the node listens. */
 export function advertisedUrls(
   { config, certificates }: NodeServerParts,
@@ -41,8 +61,4 @@ export function advertisedUrls(
     peerUrl: config.advertisePeerUrl ?? `ws${s}://${at(peer)}`,
     adminUrl: config.advertiseAdminUrl ?? `http${s}://${at(portOf(admin))}`,
   };
-}
-
-function portOf(server: Server): number {
-  return (server.address() as AddressInfo).port;
 }

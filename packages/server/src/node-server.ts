@@ -3,40 +3,40 @@ import type { ErrorCode } from '@skerry/protocol';
 import { features, type DirectoryEntry, type NodeStatus, type RequestHandle } from '@skerry/replica';
 import { type ServerTls } from '@skerry/sockets';
 import type { FastifyInstance } from 'fastify';
-import { makeAdminFace } from './admin/face.ts';
-import { injectFaults } from './admin/faults.ts';
+import { makeAdminApi } from './admin/face.ts';
 import { KeptRules } from './access/kept-rules.ts';
 import { NodeAccess } from './access/node-access.ts';
-import { labelledCounts } from './admin/labelled-counts.ts';
-import { latencySources } from './admin/histograms.ts';
 import { Metrics } from './admin/metrics.ts';
 import { addRelay } from './admin/relay.ts';
-import { factsOf, Reporter } from './admin/reporter.ts';
+import { factsOf, reportNews } from './admin/reporter.ts';
 import { BackgroundScrub } from './background.ts';
 import { certificateMetrics } from './certificates.ts';
 import { ClientGateway } from './clients/gateway.ts';
 import { exposureOf } from './exposure.ts';
 import { fatalOf, type Fatal } from './fatal.ts';
 import { handOver, handOverMsMax } from './hand-over.ts';
-import { HttpFace } from './http/face.ts';
-import { joining, lostFolder, noFounder, starting, unmetVoters } from './folder/absence.ts';
+import { HttpApi } from './http/face.ts';
+import { joining, lostFolder, removed, starting, type Absence } from './folder/absence.ts';
+import { startBootstrapCheck, type BootstrapEvents } from './folder/bootstrap.ts';
 import { goOnAlone, mayBeMember, untilWhole } from './folder/entering.ts';
 import { Standing } from './folder/standing.ts';
 import { TurnLoop } from './loop.ts';
+import { autoJoinWord } from './maintenance/admissions.ts';
+import { Maintenance } from './maintenance/maintenance.ts';
 import { consolesOf, Origins } from './origins.ts';
 import { emptyWords } from './peers/features.ts';
-import { peerProtocolVersion, type PeerHello } from './peers/handshake.ts';
 import { Incarnations } from './peers/incarnations.ts';
 import type { Greeter, PeerListener, Upgrade } from './peers/listener.ts';
 import { PeerMesh } from './peers/mesh.ts';
-import { Parley, type Contact, type ParleyEvents } from './peers/parley.ts';
-import { cryptoRandom, randomProcessId } from './random.ts';
+import type { BootstrapCheck } from './peers/bootstrap-check.ts';
+import { cryptoRandom } from './random.ts';
 import { LinkedRegions } from './region-link.ts';
-import { advertisedUrls, type NodeServerParts, type Urls } from './node-parts.ts';
+import { advertisedUrls, contactsOf, helloOf, type NodeServerParts, type Urls } from './node-parts.ts';
 import { isOpen } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
 import { OpenRequests } from './requests.ts';
 import type { Caller } from './access/table.ts';
+import type { Facts } from './admin/news.ts';
 
 export type { NodeStorage, Urls } from './node-parts.ts';
 
@@ -49,18 +49,19 @@ export class NodeServer {
   readonly #requests: OpenRequests;
   readonly access: NodeAccess;
   readonly origins: Origins;
+  readonly maintenance: Maintenance;
   readonly #gateway: ClientGateway;
-  readonly #http: HttpFace;
+  readonly #http: HttpApi;
   readonly #admin: FastifyInstance;
   readonly #scrub: BackgroundScrub;
-  readonly #reporter: Reporter;
+  #reporter: NodeJS.Timeout | undefined;
   readonly #node: NodeId;
   readonly #adminErrorCounts: Map<ErrorCode, number> = new Map();
   #replica: ReplicaLike | null = null;
   #loop: TurnLoop | null = null;
   #mesh: PeerMesh | null = null;
   /** Asks the other voters whether this node may take part; null: it may, or nothing was asked yet. */
-  #parley: Parley | null = null;
+  #bootstrapCheck: BootstrapCheck | null = null;
   readonly #standing: Standing;
   /** It takes part, and waits for the data of a region that exists. */
   #joins = false;
@@ -83,14 +84,12 @@ export class NodeServer {
     const callerOf = (token: string | null): Caller => this.access.table.callerOf(token);
     this.#requests = new OpenRequests(
       {
-        request: (handle, request) => {
-          if (this.#loop === null) this.#refuseSoon(handle);
-          else this.#loop.request(handle, request);
-        },
+        request: (handle, request) => (this.#loop ? this.#loop.request(handle, request) : this.#refuseSoon(handle)),
         cancel: (handle) => this.#loop?.cancel(handle),
         watchReady: (handle) => this.#loop?.watchReady(handle),
+        regionKnows: (feature) => this.#replica?.regionKnows(feature) ?? false,
       },
-      this.access,
+      { access: this.access, partitionCount: config.partitions, limits: config.limits },
     );
     // Nobody is greeted or served before the loop is there.
     const clusterNowMs = (): number => this.#loop?.clusterNowMs() ?? 0;
@@ -113,13 +112,14 @@ export class NodeServer {
       callerOf,
       clusterNowMs,
     });
-    this.#http = new HttpFace({
+    this.#http = new HttpApi({
       version,
       tls: tls(config.tlsClients ? 'required' : 'none'),
       region: config.region,
       partitionCount,
       limits: clientLimits,
       valueBytesMax: config.limits.valueBytesMax,
+      rollbackLimits: () => ({ ...config.limits, frameBytesMax: clientLimits.frameBytesMax }),
       requests: this.#requests,
       access: this.access,
       origins,
@@ -130,7 +130,20 @@ export class NodeServer {
       countError: (code) => this.#gateway.countError(code),
     });
     this.#standing = new Standing([this.#gateway, this.#http], log);
-    this.#admin = makeAdminFace({
+    this.maintenance = new Maintenance(parts, {
+      requests: this.#requests,
+      status: () => this.status(),
+      directory: () => this.#directory,
+      mesh: () => this.#mesh,
+      isServing: () => this.#standing.absence === null,
+      isRemoved: () => this.#isRemoved,
+    });
+    this.#admin = makeAdminApi({
+      config,
+      started: () => {
+        const [replica, loop, mesh, links] = [this.#replica, this.#loop, this.#mesh, this.#links];
+        return replica && loop && mesh && links && { replica, loop, mesh, links };
+      },
       log,
       // Supervisors ask for health, and have no certificates.
       tls: tls('none'),
@@ -142,18 +155,11 @@ export class NodeServer {
       describe: () => this.#describe(),
       members: () => this.#directory,
       regions: () => this.#regions(),
-      maxClockSkewMs: config.timing.maxClockSkewMs,
+      storagePendingMs: () => Math.round(storage.pendingForMs()),
       countError: (code) => this.#adminErrorCounts.set(code, (this.#adminErrorCounts.get(code) ?? 0) + 1),
       stopping: () => this.#stopped !== null,
       absence: () => this.#standing.absence,
-      strangers: () => this.#mesh?.strangers() ?? [],
-      faults: config.unsafeFaultInjection ? injectFaults({ mesh: () => this.#mesh, links: () => this.#links }) : null,
-      dataFolder: config.dataFolder,
-      backup: {
-        save: () => this.#loop?.saveApplied(),
-        replica: () => this.#replica,
-        origin: { cluster: config.cluster, region: config.region, node: config.node },
-      },
+      whyNotRolled: () => this.maintenance.whyNotRolled(),
     });
     addRelay({
       own: config,
@@ -165,7 +171,6 @@ export class NodeServer {
       regions: () => this.#regions(),
       certificates,
     });
-    this.#reporter = new Reporter(() => factsOf(this.status(), this.#replica, storage.pendingForMs()), log);
     this.#scrub = new BackgroundScrub({
       scrub: (options) => storage.scrub(options),
       intervalMs: config.scrubIntervalMs,
@@ -173,24 +178,21 @@ export class NodeServer {
     });
   }
 
-  get urls(): Urls {
-    return this.#urls;
-  }
-
   /** Who takes the connections of peers; null: nobody yet. */
   get greeter(): Greeter | null {
-    return this.#mesh ?? this.#parley;
+    return this.#mesh ?? this.#bootstrapCheck;
   }
 
   /** What this node tells its peers of itself, at the moment. */
   get features(): readonly string[] {
-    if (this.#mesh === null && this.#parley !== null) return [...features, this.#parley.word];
-    return this.#joins ? [...features, emptyWords.waits] : features;
+    if (this.#mesh === null && this.#bootstrapCheck !== null) return [...features, this.#bootstrapCheck.word];
+    if (!this.#joins) return features;
+    return [...features, emptyWords.waits, ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : [])];
   }
 
   /** Takes connections from other regions; null: none are taken, or not yet. */
   get linkUpgrade(): Upgrade | null {
-    return this.#links?.upgrade ?? null;
+    return this.#links?.carrier.upgrade ?? null;
   }
 
   /** Opens the ports; returns what the replica is to announce. */
@@ -205,37 +207,18 @@ export class NodeServer {
   }
 
   /** Asks the other voters whether a region can be made; until then the node neither votes nor serves. `lostBy`: it is known that it must not. */
-  parley(lostBy: string | null, events: Pick<ParleyEvents, 'agreed' | 'lost'>): void {
-    const { config } = this.#parts;
-    const contacts = this.#contacts();
-    const isVoter = ({ node }: Contact): boolean => config.bootstrap.includes(node);
-    if (lostBy !== null) this.#standing.turnAway(lostFolder(this.#node, lostBy));
-    this.#parley = new Parley({
-      ...this.#parts,
-      own: this.#hello(),
-      features,
-      voters: contacts.filter(isVoter),
-      others: contacts.filter((contact) => !isVoter(contact)),
-      limits: config.peerLimits,
-      random: cryptoRandom(),
-      isLost: lostBy !== null,
-      events: {
-        ...events,
-        lost: (by) => {
-          this.#standing.turnAway(lostFolder(this.#node, by));
-          events.lost(by);
-        },
-        unknown: (by) => this.#standing.turnAway(noFounder(this.#node, by)),
-        waits: (whom) => this.#standing.turnAway(unmetVoters(this.#node, whom)),
-      },
-    });
+  bootstrapCheck(lostBy: string | null, events: BootstrapEvents): void {
+    const reject = (absence: Absence): void => this.#standing.turnAway(absence);
+    this.#bootstrapCheck = startBootstrapCheck(this.#parts, events, { lostBy, reject });
   }
 
   /** Begins to take part. `onWhole`: the node joins a region, serves nobody until it has all that this had committed, and tells then. */
   start(replica: ReplicaLike, onWhole: (() => Promise<void>) | null = null): void {
     const { config, storage, log, certificates, makeLink } = this.#parts;
-    this.#parley?.stop();
+    this.#bootstrapCheck?.stop();
     this.#joins = onWhole !== null;
+    const facts = (): Facts => factsOf(this.status(), this.#replica, storage.pendingForMs());
+    this.#reporter = reportNews(facts(), facts, log);
     this.#replica = replica;
     const loop = new TurnLoop({
       replica,
@@ -243,8 +226,9 @@ export class NodeServer {
       readClocks,
       tickMs: config.timing.tickMs,
       send: (to, messages) => this.#mesh?.send(to, messages),
-      answer: (answers) => {
+      answer: (answers, parked) => {
         this.#gateway.setSeen(replica.seen());
+        this.#requests.park(parked);
         this.#requests.deliver(answers);
         this.#gateway.endTurn();
       },
@@ -258,10 +242,10 @@ export class NodeServer {
     });
     this.#loop = loop;
     this.#mesh = new PeerMesh({
-      own: this.#hello(),
+      own: helloOf(this.#parts),
       certificates,
       features: () => this.features,
-      contacts: this.#contacts(),
+      contacts: contactsOf(config),
       incarnations: new Incarnations(storage),
       isMember: (node) => mayBeMember(node, replica.status(), this.#directory),
       limits: config.peerLimits,
@@ -269,12 +253,14 @@ export class NodeServer {
         peerUp: (node, theirs) => loop.peerUp(node, theirs),
         peerDown: (node, reset) => loop.peerDown(node, reset),
         receive: (from, messages) => {
-          this.#links?.overhear(messages);
+          this.#links?.gate.overhear(messages);
           loop.receive(from, messages);
         },
+        met: (hello, theirs) => this.maintenance.met(hello, theirs),
+        linksChanged: () => this.maintenance.announce(),
         fail: (cause) => loop.fail(cause),
         // A member that was replaced is a stranger to those who were away meanwhile, and has all the same.
-        stranger: (by) => this.#standing.turnAway(lostFolder(this.#node, by)),
+        stranger: (by) => this.#standing.turnAway(lostFolder(config, by)),
       },
       random: cryptoRandom(),
       log,
@@ -282,8 +268,8 @@ export class NodeServer {
     this.#links = new LinkedRegions((events) => makeLink(config, events, log, certificates), loop.linkEvents, log);
     loop.start();
     this.#mesh.start();
+    this.maintenance.start();
     this.#scrub.start();
-    this.#reporter.start();
     if (this.#storageFull) loop.setStorageFull(true);
     if (this.#failure !== null) loop.fail(this.#failure);
     this.#gateway.setSeen(replica.seen());
@@ -311,9 +297,11 @@ export class NodeServer {
   }
 
   /** The region goes on with this node alone; resolves when it does. */
-  goOnAlone(): Promise<void> {
+  async goOnAlone(): Promise<void> {
     const isStopped = (): boolean => this.#stopped !== null;
-    return goOnAlone(this.#requests, { node: this.#node, members: () => this.#directory, isStopped, ...this.#parts });
+    this.maintenance.isRecovering = true;
+    await goOnAlone(this.#requests, { node: this.#node, members: () => this.#directory, isStopped, ...this.#parts });
+    this.maintenance.isRecovering = false;
   }
 
   /** The same before there is a replica. */
@@ -355,45 +343,21 @@ export class NodeServer {
     setImmediate(() => this.#requests.deliver([{ handle, answer: { kind: 'error', code: 'NO_LEADER', detail } }]));
   }
 
-  #hello(): PeerHello {
-    const { config, storage } = this.#parts;
-    return {
-      peerProtocolVersion,
-      cluster: config.cluster,
-      region: regionId(config.region),
-      node: this.#node,
-      replica: storage.identity.replica,
-      partitionCount: config.partitions,
-      process: randomProcessId(),
-    };
-  }
-
-  #contacts(): Contact[] {
-    const { config } = this.#parts;
-    return config.peers
-      .filter(({ node }) => node !== config.node)
-      .map(({ node, peerUrl }) => ({ node: nodeId(node), peerUrl }));
-  }
-
   async #stop(): Promise<void> {
     const { config, log } = this.#parts;
     const startedMs = performance.now();
     const leftMs = (): number => Math.max(0, config.stopMsMax - (performance.now() - startedMs));
     log.info('stopping: transferring leadership');
+    this.maintenance.stop();
     const isStopped = (): boolean => this.#loop?.stopped !== false;
     const sides = { node: this.#node, status: () => this.status(), isStopped, log };
     await handOver(this.#requests, { ...sides, msMax: Math.min(handOverMsMax, leftMs()) });
-    await Promise.all([this.#gateway.stop(leftMs()), this.#http.stop(leftMs())]);
-    this.#scrub.stop();
-    this.#reporter.stop();
-    this.#parts.certificates?.stop();
-    this.access.stop();
-    this.#peerListener?.close();
+    await Promise.all([this.#gateway, this.#http].map((api) => api.stop(leftMs(), () => this.#isRemoved)));
+    this.#stopBackground();
     this.#loop?.saveApplied();
-    this.#parley?.stop();
     this.#mesh?.stop();
     this.#loop?.stop();
-    await Promise.all([this.#links?.close(), this.#admin.close(), this.#parts.storage.close()]);
+    await Promise.all([this.#links?.carrier.link.close(), this.#admin.close(), this.#parts.storage.close()]);
     log.info({ tookMs: Math.round(performance.now() - startedMs) }, 'stopped');
   }
 
@@ -404,25 +368,36 @@ export class NodeServer {
     this.#parts.onFatal(fatal);
   }
 
-  #endConnections(): void {
+  #stopBackground(): void {
+    this.#scrub.stop();
+    clearInterval(this.#reporter);
     this.#parts.certificates?.stop();
     this.access.stop();
-    this.#scrub.stop();
-    this.#reporter.stop();
+    this.#peerListener?.close();
+    this.#bootstrapCheck?.stop();
+  }
+
+  #endConnections(): void {
+    this.maintenance.stop();
+    this.#stopBackground();
     this.#loop?.stop();
     this.#gateway.terminate();
-    this.#peerListener?.close();
-    this.#parley?.stop();
     this.#mesh?.terminate();
-    this.#links?.terminate();
+    this.#links?.carrier.terminate();
     void this.#http.terminate();
     void this.#admin.close();
     this.#admin.server.closeAllConnections();
   }
 
+  get #isRemoved(): boolean {
+    return this.#replica?.isRemoved === true;
+  }
+
   #setDirectory(entries: readonly DirectoryEntry[]): void {
     this.#directory = entries;
+    if (this.#stopped === null) this.#standing.setRemoval(this.#isRemoved ? removed(this.#node) : null);
     this.#mesh?.setDirectory(entries);
+    this.maintenance.announce();
     this.#gateway.setDirectory(entries, this.status());
   }
 
@@ -443,16 +418,16 @@ export class NodeServer {
       uptimeSeconds: Math.round(process.uptime()),
       stopping: this.#stopped !== null,
       exposed: this.#exposure(),
-      warnings: this.#replica?.placementWarnings() ?? [],
+      warnings: [...(this.#replica?.placementWarnings() ?? []), ...(this.#links?.warnings() ?? [])],
       notReady: this.#standing.absence?.detail ?? null,
       clients: this.#gateway.connectionCount,
       connectedPeers: this.#mesh?.connected() ?? [],
       cut: this.#mesh?.cutNodes() ?? [],
       link: config.link,
       links: this.#links?.describe() ?? [],
+      linkError: this.#links?.carrier.error() ?? null,
       cutRegions: this.#links?.cutRegions() ?? [],
       faultInjection: config.unsafeFaultInjection,
-      storagePendingMs: Math.round(storage.pendingForMs()),
     };
   }
 
@@ -468,15 +443,22 @@ export class NodeServer {
       regions: () => this.#regions(),
       conflicts: () => this.#replica?.conflictCounts() ?? [],
       storage: () => storage.stats(),
-      latencies: latencySources(this.#requests.latencies, () => [this.#loop, this.#replica]),
+      latencies: {
+        request_duration_seconds: () => this.#requests.latencies,
+        admission_queue_seconds: () => this.#requests.queueTime,
+        storage_sync_duration_seconds: () => this.#loop?.syncLatency,
+        commit_duration_seconds: () => this.#replica?.commitLatency,
+      },
       numbers: () => ({
         ...this.#replica?.metrics(),
         ...this.#mesh?.metrics(),
+        ...this.maintenance.metrics(),
         ...this.#links?.metrics(),
         ...certificateMetrics(this.#parts.certificates),
         client_connections: this.#gateway.connectionCount,
         http_watches: this.#http.watchCount,
         client_requests_open: this.#requests.count,
+        admission_queued: this.#requests.queuedCount,
         load: this.#loop?.load.share ?? 0,
         log_lines_dropped_total: this.#parts.logLinesDropped(),
         loop_turns_total: this.#loop?.turns ?? 0,
@@ -484,14 +466,16 @@ export class NodeServer {
         storage_pending_seconds: storage.pendingForMs() / 1_000,
         storage_records_scrubbed_total: this.#scrub.recordsChecked,
       }),
-      counts: () =>
-        labelledCounts({
-          clients: this.#gateway,
-          admin: this.#adminErrorCounts,
-          peers: this.#mesh?.refusals() ?? new Map(),
-          links: this.#links?.refusals() ?? new Map(),
-          tokens: this.access.table.refusals,
-        }),
+      counts: () => ({
+        client_requests_total: ['operation', this.#gateway.requestCounts],
+        client_request_errors_total: ['code', this.#gateway.errorCounts],
+        admission_rejected_total: ['queue', this.#requests.rejections],
+        client_goodbyes_total: ['code', this.#gateway.goodbyeCounts],
+        admin_request_errors_total: ['code', this.#adminErrorCounts],
+        peer_refusals_total: ['code', this.#mesh?.refusals()],
+        link_refusals_total: ['code', this.#links?.carrier.refusals()],
+        rate_limited_total: ['token', this.access.table.refusals],
+      }),
     });
   }
 }

@@ -46,6 +46,7 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
       link,
       upgrade: null,
       refusals: () => new Map(),
+      error: () => null,
       reportRejection: () => {},
       via: () => null,
       terminate: () => {},

@@ -1,10 +1,9 @@
 import type { RegionId } from '@skerry/base';
-import type { LinkEffects, LinkEvents, PeerMessage, RegionContacts, RegionDirectoryEntry } from '@skerry/replica';
+import type { LinkEffects, LinkEvents, RegionContacts, RegionDirectoryEntry } from '@skerry/replica';
 import type { Logger } from 'pino';
 import type { ServerConfig } from './config.ts';
 import type { MakeLink, NodeLink } from './links/node-link.ts';
 import { VersionGate } from './links/version-gate.ts';
-import type { Upgrade } from './peers/listener.ts';
 
 /** Is there a log in links of this kind? Told to the replica before the link is made. */
 export function linkHasLog({ link }: ServerConfig): boolean {
@@ -12,19 +11,22 @@ export function linkHasLog({ link }: ServerConfig): boolean {
 }
 
 /** Each kind is loaded only where it is used: the client of NATS takes 15 MB of memory. */
-export async function loadLink({ link }: ServerConfig): Promise<MakeLink> {
-  switch (link) {
+export async function loadLink(config: ServerConfig): Promise<MakeLink> {
+  switch (config.link) {
     case 'direct':
       return (await import('./links/direct.ts')).makeDirectLink;
-    case 'nats':
-      return (await import('./links/nats.ts')).makeNatsLink;
+    case 'nats': {
+      const { checkNatsCredentials, makeNatsLink } = await import('./links/nats.ts');
+      checkNatsCredentials(config);
+      return makeNatsLink;
+    }
   }
 }
 
 /** How this node stands to the other regions: hands effects to the link, and remembers what it told. */
 export class LinkedRegions {
-  readonly #node: NodeLink;
-  readonly #gate: VersionGate;
+  readonly carrier: NodeLink;
+  readonly gate: VersionGate;
   readonly #up: Set<RegionId> = new Set();
   readonly #cut: Set<RegionId> = new Set();
   #known: readonly RegionId[] = [];
@@ -33,10 +35,10 @@ export class LinkedRegions {
     const gate = new VersionGate(events, {
       log,
       nowMs: () => performance.now(),
-      onRejected: (region, detail) => this.#node.reportRejection(region, detail),
+      onRejected: (region, detail) => this.carrier.reportRejection(region, detail),
     });
-    this.#gate = gate;
-    this.#node = make({
+    this.gate = gate;
+    this.carrier = make({
       receive: (from, frame) => gate.receive(from, frame),
       entries: (batch) => gate.entries(batch),
       published: (partition, origin, last) => events.published(partition, origin, last),
@@ -51,17 +53,8 @@ export class LinkedRegions {
     });
   }
 
-  /** See {@link VersionGate.overhear}. */
-  overhear(messages: readonly PeerMessage[]): void {
-    this.#gate.overhear(messages);
-  }
-
-  get upgrade(): Upgrade | null {
-    return this.#node.upgrade;
-  }
-
   carryOut({ frames, batches, subscriptions }: LinkEffects): void {
-    const { link } = this.#node;
+    const { link } = this.carrier;
     for (const { region, frame } of frames) link.send(region, frame);
     for (const batch of batches) link.log?.publish(batch);
     for (const { partition, origin, from } of subscriptions) link.log?.subscribe(partition, origin, from);
@@ -72,22 +65,31 @@ export class LinkedRegions {
     const others = entries.filter(({ self }) => !self);
     this.#known = others.map(({ region }) => region);
     const isStranded = entries.some(({ stranded }) => stranded === true);
-    this.#node.link.setRegions(isStranded ? [] : others.map(contactsOf));
+    this.carrier.link.setRegions(isStranded ? [] : others.map(contactsOf));
   }
 
   /** All that are linked, and whether they are up. */
   describe(): { readonly region: RegionId; readonly up: boolean; readonly via: string | null }[] {
-    return this.#known.map((region) => ({ region, up: this.#up.has(region), via: this.#node.via(region) }));
+    return this.#known.map((region) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
+  }
+
+  /** The link's error, in the form that `skerry status` and the console show. */
+  warnings(): { readonly what: string; readonly todo: string }[] {
+    const error = this.carrier.error();
+    if (error === null) return [];
+    return [
+      { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },
+    ];
   }
 
   cut(region: RegionId): void {
     this.#cut.add(region);
-    this.#node.link.cut(region);
+    this.carrier.link.cut(region);
   }
 
   heal(region: RegionId): void {
     this.#cut.delete(region);
-    this.#node.link.heal(region);
+    this.carrier.link.heal(region);
   }
 
   cutRegions(): RegionId[] {
@@ -95,19 +97,7 @@ export class LinkedRegions {
   }
 
   metrics(): Readonly<Record<string, number>> {
-    return { ...this.#node.link.metrics(), link_regions_up: this.#up.size };
-  }
-
-  refusals(): ReadonlyMap<string, number> {
-    return this.#node.refusals();
-  }
-
-  close(): Promise<void> {
-    return this.#node.link.close();
-  }
-
-  terminate(): void {
-    this.#node.terminate();
+    return { ...this.carrier.link.metrics(), link_regions_up: this.#up.size };
   }
 }
 

@@ -1,37 +1,7 @@
 import type { Now, Replica } from '@skerry/replica';
 
 /** What the server needs of a replica; tests put a scripted one in its place. */
-export type ReplicaLike = Pick<
-  Replica,
-  | 'request'
-  | 'cancel'
-  | 'watchReady'
-  | 'receive'
-  | 'peerUp'
-  | 'peerDown'
-  | 'receiveFrame'
-  | 'receiveEntries'
-  | 'published'
-  | 'regionUp'
-  | 'regionDown'
-  | 'restTicks'
-  | 'tick'
-  | 'durable'
-  | 'setStorageFull'
-  | 'flush'
-  | 'isBehind'
-  | 'clusterNowMs'
-  | 'seen'
-  | 'regions'
-  | 'conflictCounts'
-  | 'placementWarnings'
-  | 'status'
-  | 'metrics'
-  | 'commitLatency'
-  | 'saveApplied'
-  | 'record'
-  | 'stored'
->;
+export type ReplicaLike = Omit<Replica, 'partitionsForTests'>;
 
 /** Reads both clocks. */
 export type ReadClocks = () => Now;

@@ -1,198 +1,131 @@
-import { assertPresent, Latencies, NumberTable } from '@skerry/base';
-import { parseTicket } from '@skerry/protocol';
-import type { Answer, ClientRequest, NodeAnswer, Effects, RequestHandle } from '@skerry/replica';
-import { isAdministration, type Show } from './access/decide.ts';
+import { assertPresent, Latencies, Latency, NumberTable } from '@skerry/base';
+import { parseTicket, partitionOf, queueOf, type RequestMessage } from '@skerry/protocol';
+import {
+  epochFeature,
+  type Answer,
+  type ClientRequest,
+  type NodeAnswer,
+  type Effects,
+  type RequestHandle,
+} from '@skerry/replica';
+import { isAdministration, keysNamedBy } from './access/decide.ts';
 import { authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
 import { noRights } from './access/rights.ts';
 import type { Caller } from './access/table.ts';
 import { WatchRights, type OpenWatch } from './access/watch-rights.ts';
+import { AdmissionQueue, Flow, type AdmissionHost } from './admission/admission-queue.ts';
 import { answerBytes } from './clients/answer-bytes.ts';
+import { OpenRequest, RequestSource, type RequestOwner } from './open-request.ts';
 
-/** Whoever asked. `tag` is what the asker gave with the request, so that one listener can serve many requests. */
-export interface RequestOwner {
-  onAnswer(tag: number, answer: NodeAnswer): void;
-}
+export type { RequestOwner } from './open-request.ts';
 
-/** Where requests go: the turn loop. */
+/** Receives admitted requests: the turn loop. */
 export interface RequestTarget {
   request(handle: RequestHandle, request: ClientRequest): void;
   cancel(handle: RequestHandle): void;
   watchReady(handle: RequestHandle): void;
+  /** Every member of the region supports the feature. */
+  regionKnows?(feature: string): boolean;
 }
 
-interface OpenRequest {
-  readonly asker: RequestOwner;
-  readonly tag: number;
-  readonly operation: string;
-  readonly sinceMs: number;
-  /** null: the node itself. */
-  readonly caller: Caller | null;
-  /** What the caller may see of the answers; null: all. */
-  show: Show | null;
-  /** An operation that was passed to the replica, and whose result the audit log records. */
-  audited: { readonly who: string; readonly operation: ClientRequest['operation'] } | null;
-  /** The node's own requests that this one waits for. */
-  queries: readonly RequestHandle[] | null;
-  readonly outlivesAsker: boolean;
+export interface OpenRequestsOptions extends Pick<AdmissionHost<OpenRequest>, 'nowMs' | 'later'> {
+  readonly access: RequestAccess;
+  readonly partitionCount: number;
+  /** `requestsOpenMax` also bounds each admission queue. It can change while the node runs. */
+  readonly limits: { readonly requestsOpenMax: number };
 }
 
-const openAccess: RequestAccess = { audit: null, isKnown: true, nowMs: () => Date.now() };
+const defaults: OpenRequestsOptions = {
+  access: { audit: null, isKnown: true, nowMs: () => Date.now() },
+  partitionCount: 1,
+  limits: { requestsOpenMax: 20_000 },
+  nowMs: () => performance.now(),
+  later: (delayMs, run) => void (delayMs === 0 ? setImmediate(run) : setTimeout(run, delayMs).unref()),
+};
 
-/** Gives each request of this node its handle and brings the answers back to whoever asked. */
+/** The node counts as shared for this long after a request from a second client. */
+const sharedMs = 2_000;
+
+/** The response to a non-blocking request that admission control dropped. */
+export const rejection: Answer = {
+  kind: 'error',
+  code: 'OVERLOADED',
+  detail: 'the node cannot serve the request within its timeout, and has not applied it; retry later',
+};
+const queueFull: Answer = {
+  kind: 'error',
+  code: 'OVERLOADED',
+  detail: 'node busy; retry or raise limits.requestsOpenMax',
+};
+
+/** The node's table of open requests, and the admit stage of every API: admission control, then access control. */
 export class OpenRequests {
   readonly #target: RequestTarget;
-  readonly #access: RequestAccess;
+  readonly #options: OpenRequestsOptions;
   readonly #open = new NumberTable<OpenRequest>();
-  readonly #held = new WeakMap<RequestOwner, HeldWrites>();
-  readonly #watches = new WatchRights((watch) => this.#restart(watch));
-  /** From the request to its answer, by operation. Watches have none. */
+  readonly #queues: AdmissionQueue<OpenRequest>[] = [];
+  /** HTTP requests have no lasting connection, so all those of one caller count as one client. */
+  readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
+  readonly #watches = new WatchRights(
+    (watch) => this.#restart(watch),
+    () => this.regionKnows(epochFeature),
+  );
+  /** From the request to its response, by operation. Watches have none. */
   readonly latencies: Latencies = new Latencies();
+  readonly queueTime: Latency = new Latency();
+  /** Calls that admission control rejected, by where they waited: `node` or `client`. */
+  readonly rejections: Map<string, number> = new Map([
+    ['node', 0],
+    ['client', 0],
+  ]);
+  /** Identifies the client of the last request that needed admission. */
+  #lastFlows: RequestSource['flows'] | null = null;
+  #sharedUntilMs = Number.NEGATIVE_INFINITY;
   /** Handles are not reused: 2^53 of them outlast the process. */
   #lastHandle: RequestHandle = 0;
 
-  constructor(target: RequestTarget, access: RequestAccess = openAccess) {
+  constructor(target: RequestTarget, options: Partial<OpenRequestsOptions> = {}) {
     this.#target = target;
-    this.#access = access;
+    this.#options = { ...defaults, ...options };
   }
 
   get count(): number {
     return this.#open.size;
   }
 
-  /** `caller` null: the node itself, which may do all. What others may not do does not reach the replica. */
-  open(asker: RequestOwner, tag: number, request: ClientRequest, caller: Caller | null): RequestHandle {
+  get queuedCount(): number {
+    return this.#queues.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
+  }
+
+  /** True if every member of the region supports the feature. */
+  regionKnows(feature: string): boolean {
+    return this.#target.regionKnows?.(feature) ?? false;
+  }
+
+  /** Opens a request of a connection. `nowMs` is read once per frame. */
+  submit(source: RequestSource, message: RequestMessage, nowMs: number): void {
+    this.#admit(new OpenRequest(source, message, { handle: ++this.#lastHandle, tag: message.requestId, nowMs }));
+  }
+
+  /** Opens a request that has no connection. A null `caller` is the node itself. */
+  open(owner: RequestOwner, request: ClientRequest, caller: Caller | null): RequestHandle {
+    const flows = this.#flowsByCaller.get(caller?.name ?? '') ?? [];
+    this.#flowsByCaller.set(caller?.name ?? '', flows);
     const handle = ++this.#lastHandle;
-    const judged = caller === null ? { request, show: null } : judge(request, caller, this.#access);
-    const operation = request.operation.kind;
-    const open = {
-      asker,
-      tag,
-      caller,
-      operation,
-      show: null,
-      audited: null,
-      queries: null,
-      outlivesAsker: outlivesAsker(request),
-      sinceMs: performance.now(),
-    };
-    this.#open.set(handle, open);
-    if ('queries' in judged) this.#inquire(handle, open, { request, ...judged });
-    else if (this.#held.get(asker)?.blocks(request) === true)
-      this.#inquire(handle, open, { request, queries: [], conclude: () => judged });
-    else this.#carryOut(handle, open, judged);
+    const source = new RequestSource(owner, caller, flows);
+    this.#admit(new OpenRequest(source, request, { handle, tag: 0, nowMs: this.#options.nowMs() }));
     return handle;
   }
 
-  /** No answer comes any more. */
-  cancel(handle: RequestHandle): void {
-    const open = this.#open.get(handle);
-    if (open === undefined) return;
-    this.#open.delete(handle);
-    this.#audit(open, null);
-    for (const query of open.queries ?? []) this.cancel(query);
-    if (this.#held.get(open.asker)?.drop(handle) !== true && !open.outlivesAsker)
-      this.#target.cancel(this.#watches.replicaHandleOf(handle));
-    this.#watches.remove(handle);
-  }
-
-  /** The access rules changed: watches whose visible keys changed send the state again, or fail. */
-  rulesChanged(): void {
-    this.#watches.review();
-  }
-
-  #restart({ handle, operation, caller }: OpenWatch): void {
-    const open = assertPresent(this.#open.get(handle), 'a tracked watch is open');
-    this.#target.cancel(this.#watches.replicaHandleOf(handle));
-    const replicaHandle = ++this.#lastHandle;
-    this.#watches.moved(handle, replicaHandle);
-    const judged = authorize({ operation: { ...operation, cursor: '' }, timeoutMs: null }, caller, this.#access);
-    if ('answer' in judged) return this.deliver([{ handle: replicaHandle, answer: judged.answer }]);
-    open.show = judged.show;
-    this.#target.request(replicaHandle, judged.request);
-  }
-
-  #carryOut(handle: RequestHandle, open: OpenRequest, judged: Judgement): void {
-    if ('request' in judged) {
-      open.show = judged.show;
-      const { operation } = judged.request;
-      if (open.caller !== null && isAdministration(operation)) open.audited = { who: open.caller.name, operation };
-      if (open.caller !== null && operation.kind === 'watch')
-        this.#watches.add({ handle, operation, caller: open.caller }, open.caller.rights() ?? noRights);
-      this.#target.request(handle, judged.request);
-      // Whoever asks must know the handle first.
-    } else queueMicrotask(() => this.deliver([{ handle, answer: judged.answer }]));
-  }
-
-  #audit({ audited }: OpenRequest, answer: NodeAnswer | null): void {
-    if (audited !== null) this.#access.audit?.ended(audited.who, audited.operation, answer);
-  }
-
-  /** Holds a request until its queries are answered, and earlier writes of its keys have been sent. */
-  #inquire(
-    handle: RequestHandle,
-    open: OpenRequest,
-    { request, queries, conclude }: Inquiry & { readonly request: ClientRequest },
-  ): void {
-    const held = this.#held.get(open.asker) ?? new HeldWrites();
-    this.#held.set(open.asker, held);
-    held.hold(handle, request);
-    const answers: Answer[] = [];
-    const releaseIfAnswered = (): void => {
-      if (answers.length < queries.length) return;
-      held.release(handle, () => this.#carryOut(handle, open, later(conclude(answers), open.sinceMs)));
-    };
-    const onAnswer = (_tag: number, answer: Answer): void => {
-      answers.push(answer);
-      releaseIfAnswered();
-    };
-    open.queries = queries.map((query) => this.open({ onAnswer }, 0, query, null));
-    releaseIfAnswered();
-  }
-
-  /** Whoever watches has room for the next page of the current state, which comes only then. */
-  watchReady(handle: RequestHandle): void {
-    if (this.#open.has(handle)) this.#target.watchReady(this.#watches.replicaHandleOf(handle));
-  }
-
-  deliver(answers: Effects['answers']): void {
-    const nowMs = performance.now();
-    for (const { handle: replicaHandle, answer } of answers) {
-      const handle = this.#watches.handleOf(replicaHandle);
-      if (handle === null) continue;
-      const open = this.#open.get(handle);
-      // Cancelled in the same turn in which the replica answered.
-      if (open === undefined) continue;
-      if (answer.kind !== 'watch') {
-        this.#open.delete(handle);
-        if (open.operation === 'watch') this.#watches.remove(handle);
-        this.#audit(open, answer);
-        this.latencies.observe(open.operation, nowMs - open.sinceMs);
-      }
-      const { caller, show } = open;
-      const told = show === null ? answer : show(answer, caller?.rights() ?? noRights);
-      const meter = caller?.meter() ?? null;
-      if (meter?.countsBytes === true && answer.kind !== 'watch') meter.spend(answerBytes(answer));
-      if (told !== null) open.asker.onAnswer(open.tag, told);
-      if (answer.kind === 'watch') this.#watches.delivered(handle, answer);
-    }
-  }
-
-  /** Asks once; `cancel` settles nothing, so a caller that gives up must not await the promise. `end` answers in the replica's place. */
+  /** Opens a request with one response. `cancel` leaves the promise pending, and `end` resolves it in the replica's place. */
   ask(
     request: ClientRequest,
     caller: Caller | null,
-  ): {
-    readonly answer: Promise<Answer>;
-    readonly cancel: () => void;
-    readonly end: (answer: Answer) => void;
-  } {
-    let settle: ((answer: Answer) => void) | null = null;
-    const answer = new Promise<Answer>((resolve) => {
-      settle = resolve;
-    });
-    const resolve = assertPresent<(answer: Answer) => void>(settle, 'a promise runs its executor at once');
-    const handle = this.open({ onAnswer: (_, given) => resolve(given) }, 0, request, caller);
+  ): { readonly answer: Promise<Answer>; readonly cancel: () => void; readonly end: (answer: Answer) => void } {
+    let resolve: (answer: Answer) => void;
+    const answer = new Promise<Answer>((settle) => (resolve = settle));
+    const handle = this.open({ onAnswer: (_, given) => resolve(given) }, request, caller);
     const cancel = (): void => this.cancel(handle);
     const end = (given: Answer): void => {
       cancel();
@@ -200,16 +133,178 @@ export class OpenRequests {
     };
     return { answer, cancel, end };
   }
+
+  /** The owner receives no further response. */
+  cancel(handle: RequestHandle): void {
+    const open = this.#open.get(handle);
+    if (open === undefined) return;
+    const wasQueued = open.phase === 'queued';
+    this.#close(open, null, null);
+    for (const query of open.queries ?? []) this.cancel(query);
+    if (!wasQueued && open.source.held?.drop(handle) !== true && !outlivesOwner(open.request))
+      this.#target.cancel(this.#watches.replicaHandleOf(handle));
+    this.#watches.remove(handle);
+  }
+
+  countRejections(where: 'node' | 'client', count: number): void {
+    this.rejections.set(where, (this.rejections.get(where) ?? 0) + count);
+  }
+
+  /** The access rules changed: watches whose visible keys changed send the state again, or fail. */
+  rulesChanged(): void {
+    this.#watches.review();
+  }
+
+  /** The watcher has room for the next page of the current state. */
+  watchReady(handle: RequestHandle): void {
+    if (this.#open.has(handle)) this.#target.watchReady(this.#watches.replicaHandleOf(handle));
+  }
+
+  /** Frees the admission slots of requests that wait for other regions. */
+  park(parked: Effects['parked']): void {
+    for (const { handle, isServed } of parked) {
+      const open = this.#open.get(handle);
+      open?.flow?.queue.park(open, open.flow, isServed ? this.#options.nowMs() : null);
+    }
+  }
+
+  deliver(answers: Effects['answers']): void {
+    const nowMs = this.#options.nowMs();
+    for (const { handle: replicaHandle, answer } of answers) {
+      const handle = this.#watches.handleOf(replicaHandle);
+      const open = handle === null ? undefined : this.#open.get(handle);
+      // A request can be canceled in the turn in which the replica responds.
+      if (open !== undefined) this.#respond(open, answer, nowMs);
+    }
+  }
+
+  #admit(open: OpenRequest): void {
+    const { source, request } = open;
+    this.#open.set(open.handle, open);
+    source.add(open);
+    const id = source.caller === null ? null : queueOf(request.operation, this.#partitionOf(request));
+    if (id === null) return this.#authorize(open, open.arrivedMs);
+    if (source.flows !== (this.#lastFlows ?? source.flows)) this.#sharedUntilMs = open.arrivedMs + sharedMs;
+    this.#lastFlows = source.flows;
+    const flow = source.flows[id] ?? this.#addFlow(source, id);
+    if (flow.queue.waitingCount < this.#options.limits.requestsOpenMax) flow.queue.add(open, flow);
+    else this.#respondSoon(open.handle, queueFull);
+  }
+
+  #partitionOf({ operation }: ClientRequest): number {
+    const { partitionCount } = this.#options;
+    if (partitionCount === 1) return 0;
+    return partitionOf('key' in operation ? operation.key : (keysNamedBy(operation)[0] ?? ''), partitionCount);
+  }
+
+  #addFlow({ flows, owner }: RequestSource, id: number): Flow<OpenRequest> {
+    const queue = (this.#queues[id] ??= new AdmissionQueue({
+      nowMs: this.#options.nowMs,
+      later: this.#options.later,
+      isShared: (nowMs) => nowMs < this.#sharedUntilMs,
+      start: (open, nowMs) => {
+        this.queueTime.observe(nowMs - open.arrivedMs);
+        this.#authorize(open, nowMs);
+      },
+      reject: (open, nowMs) => {
+        this.queueTime.observe(nowMs - open.arrivedMs);
+        this.countRejections('node', 1);
+        this.#respond(open, rejection, nowMs);
+      },
+    }));
+    return (flows[id] = new Flow(queue, (requests) => owner.onCredit?.(id, requests)));
+  }
+
+  #authorize(open: OpenRequest, nowMs: number): void {
+    const { caller, held } = open.source;
+    const request = afterWaiting(open.request, nowMs - open.arrivedMs);
+    const judged = caller === null ? { request, show: null } : judge(request, caller, this.#options.access);
+    if ('queries' in judged || held?.blocks(request) === true) this.#hold(open, judged, nowMs);
+    else this.#pass(open, judged);
+  }
+
+  /** Holds a request until its queries have responses, and earlier writes of its keys have been passed on. */
+  #hold(open: OpenRequest, judged: Inquiry | Judgement, sinceMs: number): void {
+    const { queries, conclude } = 'queries' in judged ? judged : { queries: [], conclude: () => judged };
+    const held = (open.source.held ??= new HeldWrites());
+    held.hold(open.handle, open.request);
+    const answers: Answer[] = [];
+    const pass = (): void => {
+      const final = conclude(answers);
+      const waitedMs = this.#options.nowMs() - sinceMs;
+      this.#pass(open, 'request' in final ? { ...final, request: afterWaiting(final.request, waitedMs) } : final);
+    };
+    const onAnswer = (_tag: number, answer: Answer): void => {
+      if (answers.push(answer) === queries.length) held.release(open.handle, pass);
+    };
+    open.queries = queries.map((query) => this.open({ onAnswer }, query, null));
+    if (queries.length === 0) held.release(open.handle, pass);
+  }
+
+  #pass(open: OpenRequest, judged: Judgement): void {
+    const { handle } = open;
+    if ('answer' in judged) return this.#respondSoon(handle, judged.answer);
+    const { caller } = open.source;
+    const { operation } = judged.request;
+    open.show = judged.show;
+    open.isAudited = caller !== null && isAdministration(operation);
+    if (caller === null || operation.kind !== 'watch') this.#target.request(handle, judged.request);
+    else
+      this.#target.request(handle, { ...judged.request, operation: this.#watches.add({ handle, operation, caller }) });
+  }
+
+  #restart({ handle, operation, caller }: OpenWatch): void {
+    const open = assertPresent(this.#open.get(handle), 'a tracked watch is open');
+    this.#target.cancel(this.#watches.replicaHandleOf(handle));
+    const replicaHandle = ++this.#lastHandle;
+    this.#watches.moved(handle, replicaHandle);
+    const judged = authorize(
+      { operation: { ...operation, cursor: '' }, timeoutMs: null },
+      caller,
+      this.#options.access,
+    );
+    if ('answer' in judged) return this.deliver([{ handle: replicaHandle, answer: judged.answer }]);
+    open.show = judged.show;
+    this.#target.request(replicaHandle, judged.request);
+  }
+
+  /** The owner must learn the handle before the response. */
+  #respondSoon(handle: RequestHandle, answer: Answer): void {
+    queueMicrotask(() => this.deliver([{ handle, answer }]));
+  }
+
+  #respond(open: OpenRequest, answer: NodeAnswer, nowMs: number): void {
+    const { handle, show } = open;
+    const { caller, owner } = open.source;
+    const { kind } = open.request.operation;
+    if (answer.kind !== 'watch') {
+      this.#close(open, answer, answer.kind === 'error' ? null : nowMs);
+      if (kind === 'watch') this.#watches.remove(handle);
+      this.latencies.observe(kind, nowMs - open.arrivedMs);
+      const meter = caller?.meter() ?? null;
+      if (meter?.countsBytes === true) meter.spend(answerBytes(answer));
+    }
+    const shown = show === null ? answer : show(answer, caller?.rights() ?? noRights);
+    if (shown !== null) owner.onAnswer(open.tag, shown.kind === 'watch' ? this.#watches.tagged(handle, shown) : shown);
+    if (answer.kind === 'watch') this.#watches.delivered(handle, answer);
+  }
+
+  #close(open: OpenRequest, answer: NodeAnswer | null, servedMs: number | null): void {
+    const { source, flow, request } = open;
+    this.#open.delete(open.handle);
+    source.open.remove(open);
+    flow?.queue.remove(open, flow, servedMs);
+    if (open.isAudited) this.#options.access.audit?.ended(source.caller?.name ?? '', request.operation, answer);
+  }
 }
 
-/** The time for which a request was held counts against its timeout. */
-function later(judged: Judgement, sinceMs: number): Judgement {
-  if (!('request' in judged) || judged.request.timeoutMs === null) return judged;
-  const timeoutMs = Math.max(0, Math.ceil(judged.request.timeoutMs - (performance.now() - sinceMs)));
-  return { ...judged, request: { ...judged.request, timeoutMs } };
+/** The time that a request has waited counts against its timeout. */
+function afterWaiting(request: ClientRequest, waitedMs: number): ClientRequest {
+  if (request.timeoutMs === null || waitedMs < 1) return request;
+  return { ...request, timeoutMs: Math.max(0, Math.ceil(request.timeoutMs - waitedMs)) };
 }
 
 /** A closing client sends an acknowledgement and does not wait for it, so it runs until its deadline. */
-function outlivesAsker({ operation, timeoutMs }: ClientRequest): boolean {
+function outlivesOwner({ operation, timeoutMs }: ClientRequest): boolean {
   return operation.kind === 'resolve' && timeoutMs !== null && parseTicket(operation.ticket)?.acknowledges === true;
 }

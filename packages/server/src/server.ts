@@ -23,7 +23,6 @@ import { NodeServer, type NodeStorage, type Urls } from './node-server.ts';
 import { listenForPeers } from './peers/listener.ts';
 import { cryptoRandom } from './random.ts';
 import { linkHasLog, loadLink } from './region-link.ts';
-import type { MakeLink } from './links/node-link.ts';
 import { reload } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
 
@@ -32,6 +31,8 @@ export interface RunningServer extends Urls {
   status(): NodeStatus;
   /** Takes up those settings that may change while it runs, as far as `read` finds others; see {@link reload}. */
   reload(read: () => Promise<ServerConfig>): Promise<void>;
+  /** Keeps serving until a stop would cost no quorum, for at most `stopWaitMsMax`. */
+  untilSafeToStop(): Promise<void>;
   /** A planned stop, so that no client call fails: hands over leadership, answers what is open, makes durable what is queued. */
   stop(): Promise<void>;
   /** Ends everything without a word, as a crash would; what was acknowledged is on disk. */
@@ -43,7 +44,6 @@ export interface ServerParts {
   readonly version?: string;
   readonly log?: Logger;
   readonly openStorage?: (events: StorageEvents) => Promise<NodeStorage>;
-  readonly makeLink?: MakeLink;
   readonly makeReplica?: (options: ReplicaOptions, storage: Storage) => ReplicaLike;
 }
 
@@ -75,7 +75,7 @@ export async function startServer(
   const { log, logLinesDropped } =
     parts.log === undefined ? openLog(config) : { log: parts.log, logLinesDropped: () => 0 };
   const certificates = await certificatesOf(config);
-  const makeLink = parts.makeLink ?? (await loadLink(config));
+  const makeLink = await loadLink(config);
   const early: EarlyEvents = { full: false, problem: null, server: null };
   const fail = (problem: Error): void => {
     early.problem ??= problem;
@@ -123,25 +123,36 @@ export async function startServer(
     const urls = await server.listen(peerListener);
     if (certificates !== null) followFiles(certificates, config, log);
     const make = parts.makeReplica ?? ((options, source) => new Replica(options, source, readClocks()));
-    const takePart = (): void => {
+    const takePart = (isJoining: boolean): void => {
       const founders = hasJoined(storage) ? [] : config.bootstrap;
       const isSoleVoter = order === 'soleSurvivor';
       const restored = order === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
       const options = replicaOptions({ ...config, bootstrap: founders }, storage, urls);
-      const replica = make({ ...options, isSoleVoter, ...restored }, storage);
+      const replica = make(
+        { ...options, history: config.history, isSoleVoter, isNewRegion: order === 'newRegion', ...restored },
+        storage,
+      );
       early.server = server;
       if (early.full) server.setStorageFull(true);
       if (early.problem !== null) server.fail(early.problem);
-      server.start(replica, past.kind === 'joins' ? () => writeWhole(storage) : null);
+      server.start(replica, isJoining ? () => writeWhole(storage) : null);
       if (isSoleVoter) void server.goOnAlone();
       log.info({ ...urls, replica: storage.identity.replica }, 'node started');
     };
-    if (past.kind === 'member' || past.kind === 'joins') takePart();
+    if (past.kind === 'member' || past.kind === 'joins') takePart(past.kind === 'joins');
     else {
       const dieOf = (error: unknown): void => server.die(error);
-      server.parley(past.kind === 'lost' ? past.knownBy : null, {
-        agreed: () => void writeBegan(storage).then(takePart).catch(dieOf),
-        lost: (by) => void writeLost(storage, by).catch(dieOf),
+      const startAfter = (written: Promise<void>, isJoining: boolean): void =>
+        void written.then(() => takePart(isJoining)).catch(dieOf);
+      server.bootstrapCheck(past.kind === 'lost' ? past.knownBy : null, {
+        agreed: () => startAfter(writeBegan(storage), false),
+        lost: (by) => {
+          if (config.autoJoin) startAfter(writeJoins(storage), true);
+          else writeLost(storage, by).catch(dieOf);
+        },
+        unknown: () => {
+          if (config.autoJoin) startAfter(writeJoins(storage), true);
+        },
       });
     }
     const { access, origins } = server;
@@ -149,6 +160,7 @@ export async function startServer(
       ...urls,
       status: () => server.status(),
       reload: (read) => reload({ config, log, certificates, access, origins }, read),
+      untilSafeToStop: () => server.maintenance.untilSafeToStop(),
       stop: () => server.stop(),
       kill: () => server.terminate(),
     };
@@ -160,7 +172,8 @@ export async function startServer(
 
 /** Carries out the operator's order, if there is one. */
 async function pastOf(config: ServerConfig, storage: NodeStorage, order: StartOrder | null): Promise<Past> {
-  const past = readPast(storage, storage.identity.replica, config.join);
+  const stored = readPast(storage, storage.identity.replica, config.join);
+  const past: Past = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
   if (order === 'newRegion') {
     if (past.kind === 'member' || config.join) throw new FolderSettingsError(noNewRegion(config));
     await writeBegan(storage);

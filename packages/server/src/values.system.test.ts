@@ -1,4 +1,9 @@
-import { httpKeyResponseSchema, parseReceipt, type HttpKeyResponse } from '@skerry/protocol';
+import {
+  httpDocumentResponseSchema,
+  httpKeyResponseSchema,
+  parseReceipt,
+  type HttpKeyResponse,
+} from '@skerry/protocol';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { TestRegion } from './testing/region.ts';
 
@@ -34,7 +39,7 @@ async function call(
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
   const json = (await response.json()) as HttpKeyResponse & { code?: unknown };
-  if (response.ok) httpKeyResponseSchema.parse(json);
+  if (response.ok) (path.startsWith('doc/') ? httpDocumentResponseSchema : httpKeyResponseSchema).parse(json);
   return {
     status: response.status,
     session: response.headers.get('skerry-session') ?? '',
@@ -161,7 +166,11 @@ test('a session that goes to a node that is cut off is told that it is behind, a
   const { session } = await post(one, 'counter/session', { add: 1 });
   const asBefore = (await call(other, `${local}&timeout=50`)).body;
   expect([asBefore.behind, asBefore.view]).toEqual([undefined, { type: 'counter', total: '1' }]);
-  expect((await call(other, `${local}&timeout=50`, { session })).body).toEqual({ ...asBefore, behind: true });
+  expect((await call(other, `${local}&timeout=50`, { session })).body).toEqual({
+    ...asBefore,
+    behind: true,
+    stalenessMs: expect.any(Number),
+  });
   await region.order(other, '/chaos/heal', {});
   const { body } = await call(other, `${local}&timeout=5000`, { session });
   expect([body.behind, body.view]).toEqual([undefined, { type: 'counter', total: '2' }]);

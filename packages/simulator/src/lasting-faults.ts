@@ -15,7 +15,7 @@ const callDelaysMax = 60;
 const noticeMs = 3_000;
 const checkEveryMs = 50;
 
-/** A fault that leaves every partition a majority, and one node connected to all that run. */
+/** A fault that leaves every partition a majority whose members reach each other, and one node connected to all that run. */
 interface LastingFault {
   readonly delayMs: Range;
   readonly down: readonly NodeId[];
@@ -88,7 +88,9 @@ function drawFault({ members, plan }: World, random: SeededRandom): LastingFault
   const isPlaced = plan.replication !== undefined;
   const downMax = isPlaced ? 0 : Math.floor((members.size - 1) / 2);
   const down = others.splice(0, randomChance(random, 0.3) ? randomInt(random, 0, downMax) : 0);
-  const links = others.flatMap((a, i) => others.slice(i + 1).map((b) => [a, b] as const));
+  // With the first node, this many form the connected majority that I15 assumes. Raft cannot elect a hub whose log is behind.
+  const connected = Math.floor(members.size / 2);
+  const links = others.flatMap((a, i) => others.slice(Math.max(i + 1, connected)).map((b) => [a, b] as const));
   const cuts = links.filter(() => randomChance(random, 0.6));
   // That node need not hold a placed partition, but one of three holders is clear of a single cut.
   return { delayMs, down, cuts: isPlaced ? cuts.slice(0, 1) : cuts };

@@ -129,6 +129,7 @@ export class Machine {
       partitionCount: plan.partitionCount,
       bootstrap: this.bootstrap,
       isSoleVoter: this.isSoleSurvivor,
+      history: plan.history?.enableAtMs === null,
       ...(this.isRestored ? { restoredAs: replicaId(this.replicaNumber + 100 * (50 + this.life)) } : {}),
       regions: regions.map((other) => ({ region: other, urls: [`ws://${other}`] })),
       ...(plan.replication === undefined ? {} : { replication: plan.replication }),

@@ -52,11 +52,13 @@ interface Settings {
   readonly bank: boolean;
   readonly splits: boolean;
   readonly lasting: boolean;
+  readonly voters: boolean;
+  readonly history: boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--users] [--placement] [--bank] [--splits] [--lasting] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -70,6 +72,8 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --placement regions of up to 12 nodes with fewer copies of each partition, which move
   --splits    partitions split in two, once or several times
   --lasting   slow links, broken links and stopped nodes that leave a majority; calls must complete meanwhile
+  --voters    real clients wait for a majority of regions and take global locks, while regions are cut off, evicted, rebuilt, restored and added
+  --history   three small regions record history, which is trimmed and purged; other modes keep their own shapes
   --shrink    make the broken world of a seed smaller, for so long at most, and write regressions/seed-N.json
   --replay F  run the world of such a file
   -o json     one object instead of lines`;
@@ -233,6 +237,8 @@ function parse(argv: readonly string[]): Settings | null {
     bank: false,
     splits: false,
     lasting: false,
+    voters: false,
+    history: false,
     shrink: false,
     replay: null,
   };

@@ -1,19 +1,42 @@
 import { withBank, withUsers } from './draw-users.ts';
+import { withHistory, withThreeRegions } from './history/plan.ts';
 import { withLastingFaults } from './lasting-faults.ts';
 import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
 import { withReturns } from './returns/plan.ts';
 import { withSplits } from './splits.ts';
+import { withVoters } from './voters/plan.ts';
 
 /** Each mode is a flag of `npm run sim`, whose help describes it. */
-export const modeNames = ['evictions', 'returns', 'users', 'placement', 'bank', 'splits', 'lasting'] as const;
+export const modeNames = [
+  'evictions',
+  'returns',
+  'users',
+  'placement',
+  'bank',
+  'splits',
+  'lasting',
+  'voters',
+  'history',
+] as const;
 
 export type Modes = { readonly [name in (typeof modeNames)[number]]?: boolean };
 
 /** Returns the function that applies the selected modes to the plan that a seed draws. */
-export function adjustOf({ evictions, returns, users, placement, bank, splits, lasting }: Modes): (plan: Plan) => Plan {
-  return (drawn) => {
+export function adjustOf({
+  evictions,
+  returns,
+  users,
+  placement,
+  bank,
+  splits,
+  lasting,
+  voters,
+  history,
+}: Modes): (plan: Plan) => Plan {
+  const adjust = (drawn: Plan): Plan => {
+    if (voters) return withVoters(drawn);
     if (returns) return withReturns(drawn);
     if (lasting) return withLastingFaults(drawn);
     const made = users ? withUsers(drawn) : bank ? withBank(drawn) : drawn;
@@ -21,4 +44,7 @@ export function adjustOf({ evictions, returns, users, placement, bank, splits, l
     const plan = splits ? withSplits(placed) : placed;
     return evictions ? withEvictions(plan) : plan;
   };
+  if (!history) return adjust;
+  const hasOwnShape = voters || returns || lasting || users || bank || placement;
+  return (drawn) => withHistory(adjust(hasOwnShape ? drawn : withThreeRegions(drawn)));
 }

@@ -154,7 +154,8 @@ export class Observer {
       else {
         state.header = value === null ? null : headerFacts(value);
         put(state, rest, state.header === null ? 0 : crc32(state.header.common, hashText(rest)));
-        (touched ??= new Set()).add(partition);
+        // Between two saves, the state in force has chunks of history that are ahead of its header.
+        if (generation === this.#hashOf(machine, partition).generation) (touched ??= new Set()).add(partition);
       }
     }
     if (touched !== null) for (const partition of touched) this.#compareState(machine, partition);
@@ -252,6 +253,8 @@ export class Observer {
     while (reader.remaining > 0) {
       reader.text();
       reader.u8();
+      // The author and the message.
+      if (reader.skipU8(1)) for (let left = 2; left > 0; left--) if (reader.bool()) reader.text();
       // A client counts its writes in each partition.
       const name = `${key.slice(2, 6)}:${reader.text()}:${reader.varint()}`;
       reader.varint();

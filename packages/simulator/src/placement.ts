@@ -79,7 +79,7 @@ export function holds({ replica }: Machine, partition: number): boolean {
 /** How many copies of each partition there have to be in the end; partition 0 is on every member. */
 export function copiesIn({ machines, members }: World): number | null {
   for (const name of members) {
-    const rules = machines.get(name)?.replica?.partitionsForTests[0]?.state.placement.rules() ?? null;
+    const rules = machines.get(name)?.replica?.partitionsForTests[0]?.state.placement.table() ?? null;
     if (rules !== null) return Math.min(rules.copies, members.size);
   }
   return null;

@@ -37,6 +37,17 @@ export interface RegionsPlan {
   readonly link: LinkPlan;
   /** Absent: all regions know each other from the start, and none is put back to a backup. */
   readonly returns?: ReturnsPlan;
+  /** Present in the `--voters` mode, which has a workload and a checker of its own. */
+  readonly voters?: VotersPlan;
+}
+
+export interface VotersPlan {
+  /** The first this many regions are in every region's settings. An operator adds the others. */
+  readonly founders: number;
+  /** How often some regions are cut off while both sides evict each other. */
+  readonly outages: number;
+  /** How often a region is rebuilt empty or restored from a backup. */
+  readonly losses: number;
 }
 
 /** How regions lose each other and meet again. They are named by their index, from 0. */

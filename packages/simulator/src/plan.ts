@@ -77,6 +77,8 @@ export interface Plan extends RegionsPlan {
    * rule and switch under load. Absent: the cluster is new.
    */
   readonly legacyRuleShare?: number;
+  /** Present if the regions record history. `enableAtMs` null: from the start. */
+  readonly history?: { readonly enableAtMs: number | null; readonly purgeEveryMs: number | null };
   readonly clientCount: number;
   readonly keyCount: number;
   /** Time with faults. */

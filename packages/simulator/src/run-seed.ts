@@ -4,10 +4,13 @@ import { Client } from './clients/client.ts';
 import { Journal } from './clients/journal.ts';
 import { drawWorld } from './draw-users.ts';
 import { Faults } from './faults.ts';
+import { judgeHistories } from './history/judge-history.ts';
+import { operateHistory } from './history/operator.ts';
 import { judge } from './judge.ts';
 import { runLastingFaults } from './lasting-faults.ts';
 import { LinkFaults } from './link-faults.ts';
 import { becomeWhole } from './liveness.ts';
+import type { VotersPlan } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
 import { runUntilOpen, startReturns } from './returns/returns.ts';
 import { askForSplits } from './splits.ts';
@@ -45,7 +48,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const plan = options.adjust?.(drawn) ?? drawn;
   const journal: Journal = new Journal(() => system.queue.nowMs);
   const system = new System(plan, random.fork(), { sink: options.sink ?? null, position: () => journal.position });
-  const { queue } = system;
+  if (plan.voters !== undefined) return runVoters(system, plan.voters, random);
   const violations: RunViolation[] = [];
   const counts: Counts = { open: 0, nextValue: 1, stopped: false };
   const users = await usersOf(system, { journal, counts });
@@ -73,6 +76,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     const watchers = new Watchers(system);
     users?.start();
     askForSplits(system);
+    operateHistory(system);
     startReturns(system, { journal, counts });
     if (plan.lastingFaults === undefined) await system.run(plan.safetyMs);
     else violations.push(...(await runLastingFaults(system, plan.lastingFaults)));
@@ -83,14 +87,11 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     counts.stopped = true;
     const problem = await becomeWhole(system, counts);
     if (problem !== null) violations.push({ invariant: 'liveness', message: problem });
-    else violations.push(...(await watchers.check()));
+    else violations.push(...(await watchers.check()), ...judgeHistories(system));
     await users?.finish();
     noteRepairs(system);
   } catch (error) {
-    violations.push({
-      invariant: 'crash',
-      message: error instanceof Error ? (error.stack ?? error.message) : String(error),
-    });
+    violations.push(crashOf(error));
   }
   violations.push(...(users?.violations ?? []));
   for (const { observer } of system.worlds) violations.push(...observer.violations);
@@ -99,17 +100,29 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     : judge(system, journal);
   violations.push(...verdict.violations);
   options.inspect?.(system, journal);
-  for (const { invariant, message } of violations) system.trace.line(`violation ${invariant} ${message}`);
-  return {
-    seed,
-    plan,
-    violations,
-    unknown: verdict.unknown,
-    traceHash: system.trace.hash,
-    operations: journal.callCount,
-    simulatedMs: queue.nowMs,
-    sometimes: system.sometimes.counts,
-  };
+  return resultOf(system, { violations, unknown: verdict.unknown, operations: journal.callCount });
+}
+
+async function runVoters(system: System, plan: VotersPlan, random: SeededRandom): Promise<RunResult> {
+  const { VotersRun } = await import('./voters/run.ts');
+  const run = new VotersRun(system, plan, random);
+  const crashes = await run.run().then(
+    () => [],
+    (error: unknown) => [crashOf(error)],
+  );
+  const violations = [...crashes, ...run.violations, ...system.worlds.flatMap(({ observer }) => observer.violations)];
+  return resultOf(system, { violations, unknown: [], operations: run.callCount });
+}
+
+function crashOf(error: unknown): RunViolation {
+  return { invariant: 'crash', message: error instanceof Error ? (error.stack ?? error.message) : String(error) };
+}
+
+function resultOf(system: System, verdict: Pick<RunResult, 'violations' | 'unknown' | 'operations'>): RunResult {
+  const { plan, trace, queue, sometimes } = system;
+  for (const { invariant, message } of verdict.violations) trace.line(`violation ${invariant} ${message}`);
+  const run = { seed: plan.seed, plan, traceHash: trace.hash, simulatedMs: queue.nowMs, sometimes: sometimes.counts };
+  return { ...run, ...verdict };
 }
 
 /** Client, recipes and the server's connections take a moment to load, and most worlds have none. */

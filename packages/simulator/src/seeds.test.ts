@@ -15,6 +15,9 @@ testSeeds({
   '--bank --placement': [41_015],
   '--bank --splits': [108],
   '--lasting': [1, 2],
+  '--voters': [1, 2, 68],
+  '--history': [1, 2],
+  '--history --splits': [250_372_311, 407_714_214],
 });
 
 it('money moves between partitions, and the sum stays the same', async () => {

@@ -83,10 +83,21 @@ export const sometimesNames = [
   'all holders away',
   'writes kept for absent holders',
   'partitions split',
+  'history enabled under load',
+  'history trimmed',
+  'history purged',
+  'author replicated',
   'calls completed on slow links',
   'calls completed with a broken link',
   'calls completed with a node down',
   'watch state sent in pages',
+  'region rebuilt',
+  'voters changed',
+  'voters forced',
+  'read of several regions checked',
+  'global lock acquired',
+  'global lock lost',
+  'global lock taken from a paused holder',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

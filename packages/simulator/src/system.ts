@@ -54,7 +54,7 @@ export class System {
           shared,
           region,
           index,
-          regions: names.filter((_, other) => plan.returns?.knows[index]?.includes(other) ?? other !== index),
+          regions: names.filter((_, other) => isConfigured(plan, index, other)),
           // The first region draws as if it were alone.
           random: index === 0 ? random : regionRandom(plan.seed, index),
           onLink: (machine, effects) => this.#carry(region, machine, effects),
@@ -101,6 +101,11 @@ export class System {
 /** A stream of chance for what belongs to a region other than the first. */
 export function regionRandom(seed: number, index: number): SeededRandom {
   return new SeededRandom(seed + index * 0x1_0000_0001 * 8);
+}
+
+/** True if the settings of region `index` name region `other`. */
+function isConfigured({ returns, voters }: Plan, index: number, other: number): boolean {
+  return returns?.knows[index]?.includes(other) ?? (other !== index && other < (voters?.founders ?? Infinity));
 }
 
 function planOf(plan: Plan, index: number): Plan {

@@ -17,6 +17,7 @@ import { Observer } from './observer.ts';
 import type { Plan } from './plan.ts';
 import { draw } from './range.ts';
 import { OwnWrites } from './returns/own-writes.ts';
+import { Writers } from './history/writers.ts';
 import type { Sometimes } from './sometimes.ts';
 import type { Shared } from './shared.ts';
 import type { Trace } from './trace.ts';
@@ -99,8 +100,12 @@ export class World {
   clientPort: ClientPort | null = null;
   /** null: nobody asks for them in this world. */
   readonly ownWrites: OwnWrites | null;
+  /** null: the region records no history. */
+  readonly writers: Writers | null;
   /** How it was when the region was put back to a backup; null: it never was. */
   firstLife: FirstLife | null = null;
+  /** Restores after which the nodes started without `--restored`. */
+  untoldRestores = 0;
   /** Clients begin no write here. */
   isClosed = false;
   readonly #options: WorldOptions;
@@ -122,6 +127,7 @@ export class World {
     this.evicted = shared.evicted;
     this.observer = new Observer(plan, shared);
     this.ownWrites = plan.returns === undefined ? null : new OwnWrites();
+    this.writers = plan.history === undefined ? null : new Writers(region);
     this.#clientNet = random.fork();
     const members = Array.from({ length: plan.nodeCount }, (_, i) => nodeName(index, i + 1));
     this.members = new Set(members);
@@ -216,7 +222,10 @@ export class World {
       }
       this.#open.set(handle, { machine, life, asker, over: false });
       this.trace.line(`${machine.name} < #${handle} ${describeRequest(request)}`);
-      machine.input(life, () => machine.replica?.request(handle, request, machine.now));
+      machine.input(life, () => {
+        const keepsAuthor = (): boolean => machine.replica?.partitionsForTests[0]?.turn.wantsHistory === true;
+        machine.replica?.request(handle, this.writers?.sign(request, keepsAuthor()) ?? request, machine.now);
+      });
     });
     return handle;
   }
@@ -272,6 +281,7 @@ export class World {
       onBatch: (machine, writes) => {
         this.observer.written(machine, writes);
         this.ownWrites?.collect(machine);
+        this.writers?.observe(machine);
       },
       onBatchDurable: (machine, writes) => this.observer.durable(machine, writes),
       onCrashInTurn: (machine) => this.onCrashInTurn(machine),
@@ -292,10 +302,13 @@ function describeRequest({ operation, id, timeoutMs, after }: ClientRequest): st
   const consistent = 'consistent' in operation && !operation.consistent ? ' local' : '';
   const name = 'receipt' in operation ? ` ${operation.receipt}` : 'ticket' in operation ? ` ${operation.ticket}` : '';
   const write = id === undefined ? '' : ` ${id.client.slice(-4)}:${id.sequence}${id.retry ? ' retry' : ''}`;
-  const causality =
-    after === undefined
-      ? ''
-      : ` after ${[...after.positions, ...after.dots.map(({ replica, sequence }) => ({ origin: replica, sequence }))].map(({ origin, sequence }) => `${origin}:${sequence}`).join(' ')}`;
+  const marks = (after === undefined ? [] : 'partitions' in after ? after.partitions : [after]).flatMap(
+    ({ positions, dots }) => [
+      ...positions.map(({ origin, sequence }) => `${origin}:${sequence}`),
+      ...dots.map(({ replica, sequence }) => `${replica}:${sequence}`),
+    ],
+  );
+  const causality = after === undefined ? '' : ` after ${marks.join(' ')}`;
   return `${operation.kind}${key}${value}${consistent}${name}${write}${causality}${timeoutMs === null ? '' : ` ${timeoutMs} ms`}`;
 }
 

@@ -16,7 +16,7 @@ export interface CallerTls {
 
 export interface DialOptions extends Pick<
   ClientOptions,
-  'headers' | 'maxPayload' | 'handshakeTimeout' | 'autoPong' | 'skipUTF8Validation'
+  'headers' | 'maxPayload' | 'handshakeTimeout' | 'autoPong' | 'skipUTF8Validation' | 'finishRequest'
 > {
   readonly tls?: CallerTls | undefined;
 }

@@ -1,3 +1,6 @@
+export { closeReason, closeWithReason, nodeCloseCode } from './close.ts';
+export { Dialer, handshakeMsMax, type Dialed, type DialFailure } from './dialer.ts';
+export { Keepalive } from './keepalive.ts';
 export { dial, dialNode, type CallerTls, type DialOptions } from './dial.ts';
 export { dialFailure } from './failure.ts';
 export { limitFrames } from './frame-limit.ts';

@@ -39,7 +39,8 @@ function moveFolder(folder: string, aside: string): string | null {
   } catch {
     return null;
   }
-  rmSync(join(aside, lockFileName), { force: true });
+  for (const entry of readdirSync(aside))
+    if (entry.startsWith(lockFileName)) rmSync(join(aside, entry), { force: true });
   makePrivate(aside);
   mkdirSync(folder, { mode: 0o700 });
   syncFolder(dirname(folder));
@@ -47,7 +48,7 @@ function moveFolder(folder: string, aside: string): string | null {
 }
 
 function moveContent(folder: string, aside: string): string {
-  const entries = readdirSync(folder).filter((entry) => entry !== lockFileName);
+  const entries = readdirSync(folder).filter((entry) => !entry.startsWith(lockFileName));
   mkdirSync(aside, { mode: 0o700 });
   for (const entry of entries) renameSync(join(folder, entry), join(aside, entry));
   syncFolder(folder);

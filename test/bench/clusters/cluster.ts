@@ -13,6 +13,8 @@ export interface SystemUnderTest {
   readonly durability: Durability;
   /** Everything that was told to the servers and that is not their default, for people. */
   readonly settings: string;
+  /** The path of the Go load generator, if it drives this system instead of a Node client. */
+  readonly goGenerator?: string;
   readonly start: (options: StartOptions) => Promise<RunningCluster>;
 }
 

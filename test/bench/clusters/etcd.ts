@@ -13,7 +13,7 @@ export function etcdSystem(program: string, version: string): SystemUnderTest {
     label: 'etcd',
     version,
     durability: 'synced on a majority',
-    settings: `quota-backend-bytes ${quotaBytes}, otherwise defaults; client etcd3, which spreads calls over all members`,
+    settings: `quota-backend-bytes ${quotaBytes}, otherwise defaults`,
     start: async ({ nodes: count, folder }) => {
       const ports = await freePorts(2 * count);
       const members = Array.from({ length: count }, (_, index) => ({

@@ -1,31 +1,25 @@
 import type { SystemUnderTest } from '../clusters/cluster.ts';
-import type { Run } from '../generator.ts';
 import { MeasuredSystem, type Measurement } from '../lib/measured-system.ts';
+import { sum } from '../lib/statistics.ts';
+import { warmUp } from '../lib/warm-up.ts';
+import type { WorkloadName } from '../lib/workloads.ts';
 
-/** Offered transactions (consistent sets of 256 bytes) a second, one after the other. */
+/** The consistent sets per second that the fixed ramp offers. */
 export const rampRates = [2_500, 5_000, 10_000] as const;
-const nodes = 5;
-const keys = 10_000;
-const valueBytes = 256;
-/** Answers that come later than this after the end of a step count as failed. */
-const drainMs = 10_000;
-/** Of one generator, so that no limit of one connection is what is measured. */
-const connections = 8;
+const saturationMultiples = [1, 2, 4];
+const load = { workload: 'set', keys: 10_000, valueBytes: 256, distribution: 'uniform', seed: 1 } as const;
+const saturating = { ...load, kind: 'closed', inFlight: 1_024, warmUpMs: 500, measureMs: 2_500 } as const;
+/** A call fails if its response comes later than this after the end of its step. */
+const drainMs = 5_000;
 
-export interface RampOptions {
-  /** Of each rate. */
-  readonly stepMs: number;
-  readonly folder: string;
-}
-
-/** What one system made of the ramp. */
+/** One system under a rising load that does not wait for responses. */
 export interface Ramp {
   readonly system: string;
   readonly stepMs: number;
   readonly steps: readonly RampStep[];
-  /** Successes in each second since the beginning, by when they were answered. */
+  /** The successful responses in each second. */
   readonly successes: readonly number[];
-  /** Of the calls that were due in each second; null: none succeeded. */
+  /** Of the calls that were due in each second, or null if none succeeded. */
   readonly p99Ms: readonly (number | null)[];
 }
 
@@ -35,27 +29,44 @@ export interface RampStep {
   readonly measurement: Measurement;
 }
 
-/** Five nodes, a rising load that does not wait for answers, latency from when each call was due. */
-export async function measureRamp(system: SystemUnderTest, { stepMs, folder }: RampOptions): Promise<Ramp> {
-  const measured = await MeasuredSystem.start(system, { nodes, folder, connections, profileFolder: null });
+interface Plan {
+  readonly stepMs: number;
+  readonly rates: readonly number[];
+}
+
+/** Runs `use` on five warm nodes. There are eight clients, so that no limit of one connection decides the result. */
+export async function withFiveNodes<T>(
+  system: SystemUnderTest,
+  { folder, primeMs }: { readonly folder: string; readonly primeMs: number },
+  use: (measured: MeasuredSystem) => Promise<T>,
+): Promise<T> {
+  const measured = await MeasuredSystem.startFilled(system, { ...load, nodes: 5, connections: 8, folder });
   try {
-    await measured.fill(keys, valueBytes);
-    const load = { workload: 'set', keys, valueBytes, distribution: 'uniform', seed: 1 } as const;
-    await measured.measure({ ...load, kind: 'closed', inFlight: 32, warmUpMs: 500, measureMs: 2_500 });
-    const run: Run = {
-      ...load,
-      kind: 'open',
-      steps: rampRates.map((callsPerSecond) => ({ callsPerSecond, durationMs: stepMs })),
-      drainMs,
-    };
-    const measurements = (await measured.measureSteps(run)) as Measurement[];
-    return rampOf(system.id, stepMs, measurements);
+    await warmUp(measured, saturating, primeMs);
+    return await use(measured);
   } finally {
     await measured.stop();
   }
 }
 
-export function rampOf(system: string, stepMs: number, measurements: readonly Measurement[]): Ramp {
+export function measureRamp(measured: MeasuredSystem, stepMs: number): Promise<Ramp> {
+  return offer(measured, 'set', { stepMs, rates: rampRates });
+}
+
+/** Finds the saturation rate with a closed loop, and then offers non-blocking sets at multiples of it. */
+export async function measureOverload(measured: MeasuredSystem, stepMs: number): Promise<Ramp> {
+  const { perSecond } = (await measured.measure(saturating)) as Measurement;
+  const rates = saturationMultiples.map((multiple) => multiple * Math.round(perSecond));
+  return offer(measured, 'try-set', { stepMs, rates });
+}
+
+async function offer(measured: MeasuredSystem, workload: WorkloadName, plan: Plan): Promise<Ramp> {
+  const steps = plan.rates.map((callsPerSecond) => ({ callsPerSecond, durationMs: plan.stepMs }));
+  const measurements = await measured.measureSteps({ ...load, workload, kind: 'open', steps, drainMs });
+  return rampOf(measured.system.id, plan, measurements as Measurement[]);
+}
+
+export function rampOf(system: string, { stepMs, rates }: Plan, measurements: readonly Measurement[]): Ramp {
   const seconds = stepMs / 1_000;
   const successes: number[] = [];
   const p99Ms: (number | null)[] = [];
@@ -70,9 +81,15 @@ export function rampOf(system: string, stepMs: number, measurements: readonly Me
     }
   });
   const steps = measurements.map((measurement, step) => ({
-    offeredPerSecond: rampRates[step] as number,
+    offeredPerSecond: rates[step] as number,
     succeededShare: measurement.completed / (measurement.completed + measurement.failed),
     measurement,
   }));
   return { system, stepMs, steps, successes, p99Ms };
+}
+
+/** The successful responses per second that arrived during each step. */
+export function goodputsOf({ steps, stepMs, successes }: Ramp): number[] {
+  const seconds = stepMs / 1_000;
+  return steps.map((_, step) => sum(successes.slice(step * seconds, (step + 1) * seconds)) / seconds);
 }

@@ -47,7 +47,11 @@ export async function measureSecure(options: SecureOptions): Promise<Guarded[]> 
       // Round 0 is for the compiler of each process.
       for (let round = 0; round <= rounds; round++) {
         const order = round % 2 === 0 ? running : running.toReversed();
-        for (const { system, rounds: measured } of await interleaved(order, 1, { ...run, seed: 2 * round }, say))
+        for (const { system, rounds: measured } of await interleaved(
+          order,
+          { ...run, seed: 2 * round },
+          { rounds: 1, say },
+        ))
           if (round > 0) found[system as keyof typeof found].push(...measured);
       }
       results.push({ inFlight, ...found });

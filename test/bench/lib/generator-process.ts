@@ -1,46 +1,69 @@
-import { fork, type ChildProcess } from 'node:child_process';
+import { fork, spawn, type ChildProcess } from 'node:child_process';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { GeneratorResult, Order, Report } from '../generator.ts';
+import { reportOfGo, type GoReport } from './go-generator.ts';
+
+type Result = readonly GeneratorResult[] | null;
 
 /**
- * A load generator in a process of its own, which stays for all measurements of one system: what one client leaves in
- * the heap and in the compiler's caches does not weigh on the next.
+ * A load generator in its own process. Each system keeps one for all of its measurements, so that one client's heap and
+ * compiled code cannot affect another's.
  */
 export class GeneratorProcess {
   readonly #child: ChildProcess;
-  #pending: { resolve: (result: readonly GeneratorResult[] | null) => void; reject: (error: Error) => void } | null =
-    null;
-  #onEdge: (edge: 'open' | 'close') => void = () => {};
+  readonly #exited: Promise<void>;
+  #pending: {
+    readonly order: Order;
+    readonly onEdge: ((edge: 'open' | 'close') => void) | undefined;
+    readonly resolve: (result: Result) => void;
+    readonly reject: (error: Error) => void;
+  } | null = null;
+  #failure: Error | null = null;
 
-  constructor(nodeArgs: readonly string[] = []) {
-    this.#child = fork(fileURLToPath(new URL('../generator.js', import.meta.url)), {
-      execArgv: [...nodeArgs],
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-    });
-    this.#child.on('message', (report: Report) => {
-      this.#hear(report);
-    });
-    this.#child.once('exit', (code, signal) => {
-      this.#pending?.reject(new Error(`the load generator exited unexpectedly: ${code ?? signal}`));
+  /** Runs `goProgram` if there is one, and otherwise the Node generator with `nodeArgs`. */
+  constructor(goProgram: string | null, nodeArgs: readonly string[]) {
+    if (goProgram === null) {
+      this.#child = fork(fileURLToPath(new URL('../generator.js', import.meta.url)), {
+        execArgv: [...nodeArgs],
+        stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      });
+      this.#child.on('message', (report: Report) => this.#receive(report));
+    } else {
+      const child = spawn(goProgram, { stdio: ['pipe', 'pipe', 'inherit'] });
+      child.stdin.on('error', (error) => this.#fail(error));
+      createInterface({ input: child.stdout }).on('line', (line) => {
+        if (this.#pending !== null) this.#receive(reportOfGo(JSON.parse(line) as GoReport, this.#pending.order));
+      });
+      this.#child = child;
+    }
+    this.#exited = new Promise((resolve) => {
+      const end = (error: Error): void => {
+        this.#fail(error);
+        resolve();
+      };
+      this.#child.on('error', end);
+      this.#child.once('exit', (code, signal) => end(new Error(`the load generator exited: ${code ?? signal}`)));
     });
   }
 
-  /** Rejects when the order failed, and after `timeoutMs`. */
-  async tell(
-    order: Order,
-    timeoutMs: number,
-    onEdge?: (edge: 'open' | 'close') => void,
-  ): Promise<readonly GeneratorResult[] | null> {
+  get pid(): number {
+    return this.#child.pid ?? 0;
+  }
+
+  /** Rejects if the order fails. After `timeoutMs` it also kills the generator, whose load would disturb other systems. */
+  async tell(order: Order, timeoutMs: number, onEdge?: (edge: 'open' | 'close') => void): Promise<Result> {
+    if (this.#failure !== null) throw this.#failure;
     if (this.#pending !== null) throw new Error('the load generator is still running the previous command');
-    this.#onEdge = onEdge ?? (() => {});
-    let timer: NodeJS.Timeout | undefined;
+    const timer = setTimeout(() => {
+      this.#fail(new Error(`the load generator did not finish '${order.order}' in ${timeoutMs} ms`));
+      this.#child.kill('SIGKILL');
+    }, timeoutMs);
     try {
-      return await new Promise<readonly GeneratorResult[] | null>((resolve, reject) => {
-        this.#pending = { resolve, reject };
-        timer = setTimeout(() => {
-          reject(new Error(`the load generator did not finish '${order.order}' in ${timeoutMs} ms`));
-        }, timeoutMs);
-        this.#child.send(order);
+      return await new Promise<Result>((resolve, reject) => {
+        this.#pending = { order, onEdge, resolve, reject };
+        if (this.#child.stdin === null) this.#child.send(order);
+        else this.#child.stdin.write(`${JSON.stringify(order)}\n`);
       });
     } finally {
       clearTimeout(timer);
@@ -48,16 +71,20 @@ export class GeneratorProcess {
     }
   }
 
-  async stop(): Promise<void> {
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
-    const ended = new Promise((resolve) => this.#child.once('exit', resolve));
-    // By its own exit rather than a signal, so that a profile is written.
-    this.#child.disconnect();
-    await ended;
+  /** The generator exits when its channel closes. Unlike a signal, this lets Node write a CPU profile. */
+  stop(): Promise<void> {
+    if (this.#child.connected) this.#child.disconnect();
+    this.#child.stdin?.end();
+    return this.#exited;
   }
 
-  #hear(report: Report): void {
-    if (report.report === 'edge') this.#onEdge(report.edge);
+  #fail(error: Error): void {
+    this.#failure ??= error;
+    this.#pending?.reject(error);
+  }
+
+  #receive(report: Report): void {
+    if (report.report === 'edge') this.#pending?.onEdge?.(report.edge);
     if (report.report === 'done') this.#pending?.resolve(report.result);
     if (report.report === 'failed') this.#pending?.reject(new Error(report.why));
   }

@@ -3,15 +3,14 @@ import { findProgram } from './programs.ts';
 
 /** Programs of the other systems, and the Debian packages that bring them. */
 const peers = [
-  { program: 'etcd', debianPackage: 'etcd-server', versionFlag: '--version' },
-  { program: 'etcdctl', debianPackage: 'etcd-client', versionFlag: 'version' },
-  { program: 'nats-server', debianPackage: 'nats-server', versionFlag: '--version' },
-  { program: 'redis-server', debianPackage: 'redis-server', versionFlag: '--version' },
+  { program: 'etcd', debianPackage: 'etcd-server' },
+  { program: 'nats-server', debianPackage: 'nats-server' },
+  { program: 'redis-server', debianPackage: 'redis-server' },
 ] as const;
 
 /** Installs what is missing. Throws with what `apt-get` said when that fails. */
 export function installPeers(say: (line: string) => void): void {
-  const missing = peers.filter(({ program, versionFlag }) => findProgram(program, null, versionFlag) === null);
+  const missing = peers.filter(({ program }) => findProgram(program, null) === null);
   if (missing.length === 0) return;
   const packages = missing.map(({ debianPackage }) => debianPackage);
   say(`Installing ${packages.join(', ')}…`);

@@ -45,8 +45,8 @@ export interface Window {
   readonly onEdge?: (edge: 'open' | 'close') => void;
 }
 
-/** Counts what answers come within a window. */
-class Tally {
+/** Counts the responses of one window. */
+export class Tally {
   readonly latency = new Histogram();
   readonly lateness = new Histogram();
   readonly perSecond: number[];
@@ -72,7 +72,7 @@ class Tally {
 
   succeedDue(latencyMs: number, { dueMs, endMs }: { readonly dueMs: number; readonly endMs: number }): void {
     this.succeed(latencyMs, endMs);
-    const second = Math.floor(dueMs / 1_000);
+    const second = Math.floor(Math.max(0, dueMs) / 1_000);
     (this.latencyPerSecond[second] ??= new Histogram()).record(latencyMs);
   }
 

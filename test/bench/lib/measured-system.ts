@@ -8,6 +8,7 @@ import { diskCounters, type DiskCounters } from './disk.ts';
 import { GeneratorProcess } from './generator-process.ts';
 import { Histogram } from './histogram.ts';
 import type { LoadResult } from './load.ts';
+import { sum } from './statistics.ts';
 
 /** What one measurement of one system found. */
 export interface Measurement {
@@ -24,6 +25,8 @@ export interface Measurement {
   readonly p99MsPerSecond: readonly number[];
   /** Microseconds of processor time, all servers together. */
   readonly serverUsPerCall: number;
+  /** The same for each server. */
+  readonly usPerCallByServer: readonly number[];
   readonly clientUsPerCall: number;
   /** Bytes to the disk, by everything on this machine. */
   readonly writtenPerCall: number;
@@ -44,8 +47,8 @@ export interface Percentiles {
 
 /** Each server may use this much of a core before a measurement, in percent: what it does by itself. */
 const quietPercentOfServer = 4;
-const quietSampleMs = 250;
-const defaultQuietMsMax = 20_000;
+const quietSampleMs = 125;
+const defaultQuietMsMax = 1_000;
 
 /** A system that runs, with the generator that puts load on it. */
 export class MeasuredSystem {
@@ -64,62 +67,84 @@ export class MeasuredSystem {
   }
 
   /** `profileFolder`: every process leaves a profile of its processor time there when it ends. */
-  static async start(
-    system: SystemUnderTest,
-    { nodes, folder, connections, profileFolder, quietMsMax = defaultQuietMsMax }: StartMeasured,
-  ): Promise<MeasuredSystem> {
+  static async start(system: SystemUnderTest, options: StartMeasured): Promise<MeasuredSystem> {
+    const { nodes, folder, connections = 1, profileFolder = null, quietMsMax = defaultQuietMsMax } = options;
     const home = join(folder, `${system.id}-${nodes}`);
     mkdirSync(home, { recursive: true });
-    const nodeArgs = profileFolder === null ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
+    const profiling = profileFolder === null ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
+    const nodeArgs = [...profiling, ...(options.nodeArgs ?? [])];
     const cluster = await system.start({ nodes, folder: home, nodeArgs });
-    const generator = new GeneratorProcess(nodeArgs);
+    const generator = new GeneratorProcess(system.goGenerator ?? null, nodeArgs);
     const measured = new MeasuredSystem(system, { cluster, generator, folder: home, quietMsMax });
-    await generator.tell({ order: 'open', target: { ...cluster.target, connections } }, 30_000);
+    await measured.#stopIfFails(generator.tell({ order: 'open', target: { ...cluster.target, connections } }, 30_000));
     return measured;
   }
 
-  async fill(keys: number, valueBytes: number): Promise<void> {
-    await this.#generator.tell({ order: 'fill', keys, valueBytes, seed: 7, ...this.cluster.fillPace }, 900_000);
+  static async startFilled(
+    system: SystemUnderTest,
+    options: StartMeasured & { readonly keys: number; readonly valueBytes: number },
+  ): Promise<MeasuredSystem> {
+    const measured = await MeasuredSystem.start(system, options);
+    await measured.#stopIfFails(measured.fill(options.keys, options.valueBytes));
+    return measured;
   }
 
-  /** null: the system has no such call. Rejects when no call at all succeeded. */
+  /** The load generator, then the servers. */
+  processIds(): number[] {
+    return [this.#generator.pid, ...this.cluster.processIds()];
+  }
+
+  async fill(keys: number, valueBytes: number): Promise<void> {
+    await this.#generator.tell(
+      { order: 'fill', keys, valueBytes, seed: 7, ...this.cluster.fillPace },
+      30_000 + keys / 2,
+    );
+  }
+
+  /** null: the system has no such call. Rejects when all calls failed. */
   async measure(run: Run): Promise<Measurement | null> {
     return (await this.measureSteps(run))?.[0] ?? null;
   }
 
   /** One measurement of each step of an offered load, in turn. What the servers used is told of all steps together. */
   async measureSteps(run: Run): Promise<Measurement[] | null> {
+    const measurements = await this.measureNow(run);
+    // Work that the load leaves behind would otherwise slow the next system's window.
     await this.quiet();
-    return this.measureNow(run);
+    return measurements;
   }
 
-  /** The same without waiting for the servers to come to rest. */
+  /** The same, without waiting afterwards for the servers to become idle. */
   async measureNow(run: Run): Promise<Measurement[] | null> {
     let before: Used | null = null;
     let after = this.#used();
-    const results = await this.#generator.tell({ order: 'run', run }, lengthMsOf(run) + 60_000, (edge) => {
+    const results = await this.#generator.tell({ order: 'run', run }, lengthMsOf(run) + 30_000, (edge) => {
       if (edge === 'open') before ??= this.#used();
       else after = this.#used();
     });
     if (results === null) return null;
-    const calls = results.reduce((sum, { completed }) => sum + completed, 0);
+    const calls = sum(results.map(({ completed }) => completed));
     const firstError = results.find((result) => result.firstError !== null)?.firstError ?? null;
-    if (calls === 0) throw new Error(`${this.system.id}: no call of '${run.workload}' succeeded: ${firstError}`);
+    // A window in which the system stalled is a result, with a rate of zero.
+    if (calls === 0 && firstError !== null)
+      throw new Error(`${this.system.id}: no call of '${run.workload}' succeeded: ${firstError}`);
     const used = differenceOf(after, before ?? after);
+    const perCall = (total: number): number => total / Math.max(1, calls);
     return results.map((result) => ({
       system: this.system.id,
       perSecond: (result.completed * 1_000) / result.windowMs,
-      latency: percentilesOf(result),
+      latency: percentilesOf(run.kind === 'closed' && calls === 0 ? stalledFor(result.windowMs) : result),
       latenessP99Ms: run.kind === 'open' ? Histogram.from(result.lateness).quantileMs(0.99) : null,
       completed: result.completed,
       failed: result.failed,
       firstError: result.firstError,
       successes: result.perSecond,
       p99MsPerSecond: result.p99MsPerSecond,
-      serverUsPerCall: (used.processorMs * 1_000) / calls,
-      clientUsPerCall: (result.processorMs * 1_000) / result.completed,
-      writtenPerCall: used.writtenBytes / calls,
-      flushesPerCall: used.flushes / calls,
+      serverUsPerCall: perCall(sum(used.processorMs) * 1_000),
+      usPerCallByServer: used.processorMs.map((ms) => perCall(ms * 1_000)),
+      clientUsPerCall: (result.processorMs * 1_000) / Math.max(1, result.completed),
+      writtenPerCall: perCall(used.writtenBytes),
+      flushesPerCall: perCall(used.flushes),
       clientBusy: result.busy,
     }));
   }
@@ -131,10 +156,10 @@ export class MeasuredSystem {
     await until(
       `${this.system.id} to become idle`,
       async () => {
-        const before = this.#used().processorMs;
+        const before = sum(this.#used().processorMs);
         const startMs = performance.now();
         await pause(quietSampleMs);
-        const percent = (100 * (this.#used().processorMs - before)) / (performance.now() - startMs);
+        const percent = (100 * (sum(this.#used().processorMs) - before)) / (performance.now() - startMs);
         return percent < quietPercent || performance.now() > deadlineMs;
       },
       this.#quietMsMax + 20_000,
@@ -146,10 +171,19 @@ export class MeasuredSystem {
     await this.cluster.stop();
   }
 
+  async #stopIfFails(step: Promise<unknown>): Promise<void> {
+    try {
+      await step;
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+  }
+
   #used(): Used {
     const ids = this.cluster.processIds();
     return {
-      processorMs: ids.reduce((sum, pid) => sum + processorMs(pid), 0),
+      processorMs: ids.map(processorMs),
       ...diskCounters(this.#folder),
     };
   }
@@ -163,28 +197,39 @@ interface Parts {
 }
 
 interface Used extends DiskCounters {
-  readonly processorMs: number;
+  /** For each server. */
+  readonly processorMs: readonly number[];
 }
 
 function differenceOf(after: Used, before: Used): Used {
   return {
-    processorMs: after.processorMs - before.processorMs,
+    processorMs: after.processorMs.map((ms, index) => ms - (before.processorMs[index] as number)),
     writtenBytes: after.writtenBytes - before.writtenBytes,
     flushes: after.flushes - before.flushes,
   };
 }
 
+/** The calls of a window without any response took at least as long as the window. */
+function stalledFor(windowMs: number): Pick<LoadResult, 'latency'> {
+  const histogram = new Histogram();
+  histogram.record(windowMs);
+  return { latency: histogram.data() };
+}
+
 function lengthMsOf(run: Run): number {
   if (run.kind === 'closed') return run.warmUpMs + run.measureMs;
-  return run.drainMs + run.steps.reduce((sum, { durationMs }) => sum + durationMs, 0);
+  return run.drainMs + sum(run.steps.map(({ durationMs }) => durationMs));
 }
 
 export interface StartMeasured {
   readonly nodes: number;
   readonly folder: string;
-  readonly connections: number;
-  readonly profileFolder: string | null;
-  /** How long a measurement waits at most for what the last load left to do. Default 20 s. */
+  /** Default 1. */
+  readonly connections?: number;
+  readonly profileFolder?: string | null;
+  /** Node flags for the generator and for Skerry's nodes. */
+  readonly nodeArgs?: readonly string[];
+  /** The longest wait for the servers to become idle after a load. Default 1 s. */
   readonly quietMsMax?: number;
 }
 

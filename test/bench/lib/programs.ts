@@ -11,19 +11,19 @@ export interface Program {
 }
 
 /** `named`: a path that was given, which must work. null: there is none on PATH, nor where Debian puts servers. */
-export function findProgram(name: string, named: string | null, versionFlag = '--version'): Program | null {
-  if (named !== null) return required(named, versionFlag);
+export function findProgram(name: string, named: string | null): Program | null {
+  if (named !== null) return required(named);
   const path = onPath(name)[0];
-  return path === undefined ? null : asked(path, versionFlag);
+  return path === undefined ? null : asked(path);
 }
 
 /** Every version that is there, the newest first, or first the one that was `named`. */
 export function findPrograms(name: string, named: string | null): Program[] {
   const found = onPath(name)
-    .map((path) => asked(path, '--version'))
+    .map((path) => asked(path))
     .filter((program) => program !== null)
     .toSorted((a, b) => compareVersions(b.version, a.version));
-  const all = named === null ? found : [required(named, '--version'), ...found];
+  const all = named === null ? found : [required(named), ...found];
   return all.filter(({ version }, index) => all.findIndex((other) => other.version === version) === index);
 }
 
@@ -40,15 +40,15 @@ export function compareVersions(a: string, b: string): number {
   return 0;
 }
 
-function required(path: string, versionFlag: string): Program {
-  const program = asked(path, versionFlag);
+function required(path: string): Program {
+  const program = asked(path);
   if (program === null) throw new Error(`${path} did not report its version`);
   return program;
 }
 
 /** null: it did not report its version. */
-function asked(path: string, versionFlag: string): Program | null {
-  const { status, stdout, stderr } = spawnSync(path, [versionFlag], { encoding: 'utf8' });
+function asked(path: string): Program | null {
+  const { status, stdout, stderr } = spawnSync(path, ['--version'], { encoding: 'utf8' });
   const version = /v?(\d+\.\d+\.\d+[\w.-]*)/.exec(`${stdout}${stderr}`)?.[1];
   return status === 0 && version !== undefined ? { path, version } : null;
 }

@@ -39,7 +39,7 @@ test('a page says command, machine, commit, versions and durability', () => {
   const page = pageOf(results, quiet, [system]);
   for (const part of [
     '`npm run bench -- --quick`',
-    '2 cores of a processor',
+    '2 cores of `a processor`',
     'abcdef0123',
     'etcd 3.4.23',
     'synced on a majority',

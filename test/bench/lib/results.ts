@@ -14,10 +14,26 @@ export interface Results {
   readonly data: object;
   /** False: all of it happened in virtual time and is the same on any machine, however busy. */
   readonly isTimed: boolean;
+  /** A later result of the same name will replace this one, so it is saved but not printed. */
+  readonly isPartial?: boolean;
 }
 
 /** The facts about a measured system that are saved with the results. */
-export type SystemDescription = Pick<SystemUnderTest, 'id' | 'label' | 'version' | 'durability' | 'settings'>;
+export type SystemDescription = Pick<SystemUnderTest, 'id' | 'label' | 'version' | 'durability' | 'settings'> & {
+  /** The language of the client library. */
+  readonly client?: 'Go' | 'Node';
+};
+
+export function descriptionOf({
+  id,
+  label,
+  version,
+  durability,
+  settings,
+  goGenerator,
+}: SystemUnderTest): SystemDescription {
+  return { id, label, version, durability, settings, client: goGenerator === undefined ? 'Node' : 'Go' };
+}
 
 /** The provenance line under the title of a plot. */
 export function subtitleOf(run: Circumstances): string {
@@ -41,7 +57,7 @@ export function pageOf(
     ...Object.keys(plots).map((name) => `![${name}](${name}.svg)`),
     [
       `- command: \`${command}\``,
-      `- machine: ${cores} cores of ${processor}, ${memoryGiB} GiB, ${system}, Node ${node}; load average before the run ${loadBefore}`,
+      `- machine: ${cores} cores of \`${processor}\`, ${memoryGiB} GiB, ${system}, Node ${node}; load average before the run ${loadBefore}`,
       `- commit: ${commit}${changed ? ', with uncommitted changes' : ''}; started ${startedAt}`,
       ...systems.map(({ label, version, durability, settings }) => `- ${label} ${version}: ${durability}; ${settings}`),
     ].join('\n'),
@@ -57,11 +73,8 @@ export function saveResults(
   systems: readonly SystemDescription[],
 ): string[] {
   mkdirSync(folder, { recursive: true });
-  const described = systems.map(({ id, label, version, durability, settings }) => {
-    return { id, label, version, durability, settings };
-  });
   const files: Record<string, string> = {
-    [`${results.name}.json`]: `${JSON.stringify({ ...circumstances, systems: described, ...results.data }, rounded)}\n`,
+    [`${results.name}.json`]: `${JSON.stringify({ ...circumstances, systems, ...results.data }, rounded)}\n`,
     [`${results.name}.md`]: pageOf(results, circumstances, systems),
   };
   for (const [name, svg] of Object.entries(results.plots)) files[`${name}.svg`] = svg;

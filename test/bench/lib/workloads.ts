@@ -36,6 +36,7 @@ export const workloads = {
   get: { summary: 'consistent get', needs: ['get'], make: getOf },
   'weak-set': { summary: 'quorum-less set', needs: ['weakSet'], make: weakSetOf },
   'local-get': { summary: 'local get', needs: ['localGet'], make: localGetOf },
+  'try-set': { summary: 'non-blocking consistent set', needs: ['trySet'], make: trySetOf },
   swap: { summary: `compare-and-swap of ${contendedKeys} keys until it succeeds`, needs: ['swap'], make: swapOf },
   add: { summary: 'counter add', needs: ['add'], make: addOf },
   'ycsb-a': { summary: 'YCSB A: half reads, half updates', needs: ['get', 'set'], make: mixOf(0.5) },
@@ -73,6 +74,10 @@ function setOf(session: Session, { key, value }: Draw): Call {
 
 function getOf(session: Session, { key }: Draw): Call {
   return async () => present(await session.get(key()));
+}
+
+function trySetOf({ trySet }: Session, { key, value }: Draw): Call {
+  return () => (trySet as NonNullable<typeof trySet>)(key(), value());
 }
 
 function weakSetOf({ weakSet }: Session, { key, value }: Draw): Call {

@@ -1,18 +1,17 @@
-import { etcdSession } from './etcd.ts';
-import { natsSession } from './nats.ts';
-import { redisSession } from './redis.ts';
 import type { Session, Target } from './session.ts';
-import { skerrySession } from './skerry.ts';
 
-const openers: Readonly<
-  Record<Target['client'], (endpoints: readonly string[], credentials?: Target['credentials']) => Promise<Session>>
-> = {
-  skerry: skerrySession,
-  etcd: etcdSession,
-  nats: natsSession,
-  redis: redisSession,
-};
-
-export function openSession({ client, endpoints, credentials }: Target): Promise<Session> {
-  return openers[client](endpoints, credentials);
+/** Loads only the target's client library, so that the others add nothing to the generator's heap. */
+export async function openSession(target: Target): Promise<Session> {
+  switch (target.client) {
+    case 'skerry':
+      return (await import('./skerry.ts')).skerrySession(target);
+    case 'prototype':
+      return (await import('./prototype.ts')).prototypeSession(target);
+    case 'etcd':
+      return (await import('./etcd.ts')).etcdSession(target.endpoints);
+    case 'nats':
+      return (await import('./nats.ts')).natsSession(target.endpoints);
+    case 'redis':
+      return (await import('./redis.ts')).redisSession(target.endpoints);
+  }
 }

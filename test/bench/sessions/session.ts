@@ -13,6 +13,8 @@ export interface Session {
   readonly set: (key: string, value: string) => Promise<unknown>;
   /** As consistent as the system reads by default, or more so where it can. */
   readonly get: (key: string) => Promise<Read>;
+  /** A consistent set that fails instead of waiting when the system is overloaded. */
+  readonly trySet?: (key: string, value: string) => Promise<unknown>;
   /** Acknowledged without a quorum. */
   readonly weakSet?: (key: string, value: string) => Promise<unknown>;
   /** Of what one server holds, without asking others. */
@@ -27,8 +29,10 @@ export interface Session {
 
 /** Which client to use, and where its servers listen. Crosses to the generator's process as JSON. */
 export interface Target {
-  readonly client: 'skerry' | 'etcd' | 'nats' | 'redis';
+  readonly client: 'skerry' | 'prototype' | 'etcd' | 'nats' | 'redis';
   readonly endpoints: readonly string[];
+  /** The path of the client module, where it belongs to another checkout. */
+  readonly library?: string;
   /** Connections of one generator; calls are dealt out in turn. */
   readonly connections: number;
   /** What Skerry is shown, and whom it believes. Default: nothing. */

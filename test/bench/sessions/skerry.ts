@@ -1,14 +1,21 @@
-import { connect, type Response } from '@skerry/client';
+import { pathToFileURL } from 'node:url';
+import type * as client from '@skerry/client';
+import type { Response } from '@skerry/client';
 import type { Session, Target } from './session.ts';
 
-export async function skerrySession(
-  endpoints: readonly string[],
-  credentials?: Target['credentials'],
-): Promise<Session> {
+/** Shared, because a stack trace for each rejected call would make the generator the bottleneck under overload. */
+const notInTime = new Error('a non-blocking set was rejected or timed out');
+
+export async function skerrySession({ endpoints, credentials, library }: Target): Promise<Session> {
+  const specifier = library === undefined ? '@skerry/client' : pathToFileURL(library).href;
+  const { connect } = (await import(specifier)) as typeof client;
   const db = await connect({ endpoints, ...credentials });
   return {
     set: async (key, value) => applied(await db.set(key, value)),
     get: async (key) => ({ value: answered(await db.get(key)).value }),
+    trySet: async (key, value) => {
+      if (!(await db.set(key, value, { blocking: false })).valid) throw notInTime;
+    },
     weakSet: async (key, value) => applied(await db.set(key, value, { consistent: false })),
     localGet: async (key) => answered(await db.get(key, { consistent: false })),
     swap: async (key, value, read) => {

@@ -39,8 +39,13 @@ export function whyNoBuilds(...releases: readonly Release[]): string | null {
 
 /** Resolves to the `skerry` command of a release. The first call builds it, and later runs find it in the cache. */
 export async function binOf(release: Release): Promise<string> {
+  return join(await checkoutOf(release), 'packages', 'cli', 'bin', 'skerry.mjs');
+}
+
+/** Resolves to the directory of a release's built checkout. */
+export async function checkoutOf(release: Release): Promise<string> {
   if (!existsSync(markerOf(release))) await build(release);
-  return join(directoryOf(release), 'packages', 'cli', 'bin', 'skerry.mjs');
+  return directoryOf(release);
 }
 
 /** Builds in a temporary directory, because TypeScript does not resolve a package's own imports below `node_modules`. */

@@ -12,6 +12,10 @@ export interface ClusterOptions extends Pick<RegionOptions, 'bin' | 'settings' |
   /** Nodes of each region; default three regions of three. */
   readonly sizes?: readonly number[];
   readonly link?: LinkKind;
+  /** Each region's {@link RegionOptions.ports}. Default: free ones. */
+  readonly ports?: readonly (readonly number[])[];
+  /** Options that differ between regions. Its settings are added to the common ones. */
+  readonly ofRegion?: (name: string) => Pick<RegionOptions, 'bin' | 'settings' | 'env'>;
 }
 
 const startAttemptsMax = 3;
@@ -46,11 +50,12 @@ export class Cluster {
     }
   }
 
-  static async #plan({ sizes = [3, 3, 3], link = 'direct', settings = {}, ...rest }: ClusterOptions): Promise<Cluster> {
+  static async #plan(options: ClusterOptions): Promise<Cluster> {
+    const { sizes = [3, 3, 3], link = 'direct', settings = {}, ofRegion, ...rest } = options;
     const folder = mkdtempSync(join(tmpdir(), 'skerry-faults-'));
     const broker = link === 'nats' ? await NatsBroker.start(folder) : null;
     const names = sizes.map((_, index) => `region-${index + 1}`);
-    const ports = await Promise.all(sizes.map((size) => freePorts(3 * size)));
+    const ports = options.ports ?? (await Promise.all(sizes.map((size) => freePorts(3 * size))));
     const contacts = names.map((region, index) => ({
       region,
       urls: (ports[index] ?? []).filter((_, at) => at % 3 === 1).map((port) => `ws://127.0.0.1:${port}`),
@@ -59,6 +64,7 @@ export class Cluster {
       names.map((name, index) =>
         Region.plan({
           ...rest,
+          ...ofRegion?.(name),
           name,
           folder: join(folder, name),
           nodes: sizes[index] ?? 3,
@@ -67,6 +73,7 @@ export class Cluster {
             regions: contacts.filter(({ region }) => region !== name),
             ...(broker === null ? {} : { link, natsServers: [broker.url] }),
             ...settings,
+            ...ofRegion?.(name).settings,
           },
         }),
       ),

@@ -12,7 +12,15 @@ export const faultTable: Readonly<Record<string, readonly string[]>> = {
   F10: ['membership'],
   F11: ['broker-faults'],
   F12: ['odd-clients', 'many-sockets'],
-  F13: ['mixed-versions', 'mixed-builds', 'mixed-regions', 'unsupported-version', 'migration', 'rolling-restart'],
-  F14: ['starved'],
-  F15: ['lost-region', 'region-stop'],
+  F13: [
+    'mixed-versions',
+    'mixed-builds',
+    'mixed-regions',
+    'unsupported-version',
+    'upgrade-handles',
+    'migration',
+    'rolling-restart',
+  ],
+  F14: ['starved', 'overload'],
+  F15: ['lost-region', 'region-stop', 'datacenter-outage'],
 };

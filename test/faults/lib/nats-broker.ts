@@ -19,29 +19,31 @@ process.on('exit', () => {
   for (const child of alive) child.kill('SIGKILL');
 });
 
-/** One nats-server with JetStream, shared by all regions. */
+/** One nats-server with JetStream. With the default configuration, all regions share it. */
 export class NatsBroker {
   readonly url: string;
   readonly #folder: string;
   readonly #port: number;
+  readonly #config: string;
   #child: ChildProcess | null = null;
 
-  private constructor(folder: string, port: number) {
+  private constructor(folder: string, port: number, config: string) {
+    this.#config = config;
     this.#folder = folder;
     this.#port = port;
     this.url = `nats://127.0.0.1:${port}`;
   }
 
-  static async start(folder: string): Promise<NatsBroker> {
+  static async start(folder: string, config: string = singleServerConfig()): Promise<NatsBroker> {
     const [port = 0] = await freePorts(1);
-    const broker = new NatsBroker(folder, port);
+    const broker = new NatsBroker(folder, port, config);
     await broker.start();
     return broker;
   }
 
   async start(): Promise<void> {
     if (program === undefined) throw new Error('there is no nats-server');
-    const child = spawn(program, ['-c', singleServerConfig(), '-l', join(this.#folder, 'nats.log')], {
+    const child = spawn(program, ['-c', this.#config, '-l', join(this.#folder, 'nats.log')], {
       stdio: 'ignore',
       env: {
         ...process.env,

@@ -51,6 +51,7 @@ export interface Status {
   readonly regions: readonly {
     readonly region: string;
     readonly state: string;
+    readonly unconfirmed?: { readonly writes: number | null; readonly oldestMs: number | null };
     readonly partitions: readonly {
       readonly head: number;
       readonly applied: number;
@@ -223,10 +224,10 @@ export class RegionNode {
     await this.#order(path, body);
   }
 
-  /** One number of `/metrics`. */
-  async metric(name: string): Promise<number> {
+  /** The first sample of a metric whose line contains `label`. */
+  async metric(name: string, label = ''): Promise<number> {
     const text = await (await fetch(`${this.adminUrl}/metrics`)).text();
-    const line = text.split('\n').find((candidate) => candidate.startsWith(`${name}{`));
+    const line = text.split('\n').find((candidate) => candidate.startsWith(`${name}{`) && candidate.includes(label));
     if (line === undefined) throw new Error(`${this.name} has no metric ${name}`);
     return Number(line.split(' ').at(-1));
   }

@@ -187,6 +187,12 @@ export class Region {
     }
   }
 
+  /** The highest term of all running nodes and partitions. */
+  async term(): Promise<number> {
+    const statuses = await Promise.all(this.running.map((node) => node.status(30_000)));
+    return Math.max(...statuses.flatMap((status) => status?.partitions.map(({ term }) => term) ?? []));
+  }
+
   /** Waits for a node that leads partition 0, and is sure of it. `among`: who may answer. */
   async leader(among: readonly RegionNode[] = this.running): Promise<RegionNode> {
     return until('a leader', async () => {

@@ -10,7 +10,7 @@ export interface Scenario {
 
 export interface ScenarioContext {
   readonly trials: number;
-  /** What carries changes between regions, in checks of several. Default direct. */
+  /** What carries changes between regions, in checks of several. Default: direct, or both for `datacenter-outage`. */
   readonly link?: LinkKind;
   /** Of a check that draws what it does: where it begins. Default: its own. */
   readonly seed?: number;
@@ -42,6 +42,13 @@ export interface Figure {
 
 export function report(figures: readonly Figure[], violations: readonly string[]): Report {
   return { figures, violations };
+}
+
+export function joined(reports: readonly Report[]): Report {
+  return report(
+    reports.flatMap(({ figures }) => figures),
+    reports.flatMap(({ violations }) => violations),
+  );
 }
 
 /** Figures above their limit. They fail a check, but not the short variants of it in `npm run test:system`, where others may run beside it. */

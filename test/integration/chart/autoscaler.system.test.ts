@@ -5,8 +5,12 @@ import { hasHelm, render, scaling } from './chart.ts';
 import { Pods } from './pods.ts';
 
 describe.skipIf(!hasHelm)('the autoscaler of the chart (skipped without helm)', () => {
-  test('is not there unless it is turned on, nor any right to ask Kubernetes', () => {
-    expect(Object.keys(render([])).toSorted()).toEqual(['PodDisruptionBudget', 'Service', 'StatefulSet']);
+  test('does not exist unless it is enabled, and pods may only read their replica count', () => {
+    const { HorizontalPodAutoscaler, ClusterRole, Role } = render([]);
+    expect([HorizontalPodAutoscaler, ClusterRole]).toEqual([undefined, undefined]);
+    expect(Role).toMatchObject({
+      rules: [{ resources: ['statefulsets/scale'], resourceNames: ['north'], verbs: ['get'] }],
+    });
   });
 
   test.each([
@@ -24,7 +28,7 @@ describe.skipIf(!hasHelm)('the autoscaler of the chart (skipped without helm)', 
     });
     const { spec } = HorizontalPodAutoscaler as { spec: { behavior: { scaleUp: { tolerance?: string } } } };
     expect(spec.behavior.scaleUp.tolerance).toBe(tolerance);
-    expect(StatefulSet).toMatchObject({ spec: { template: { spec: { terminationGracePeriodSeconds: 660 } } } });
+    expect(StatefulSet).toMatchObject({ spec: { template: { spec: { terminationGracePeriodSeconds: 4_260 } } } });
   });
 
   test.each([
@@ -64,7 +68,7 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     pods.start(added, env);
     await until(
       'north-3 to be a member with partitions',
-      async () => pods.log(added).includes('"the node is a member"') && (await isReady(added)) && (await share()) > 0,
+      async () => (await members()).includes('north-3') && (await isReady(added)) && (await share()) > 0,
       60_000,
     ).catch((cause: unknown) => {
       throw new Error(pods.log(added), { cause });
@@ -109,7 +113,8 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
 
   test('gets partitions again after a drain that was cut off', async () => {
     await pods.end(added);
-    await scaleUp({ POD_DRAIN_SECONDS: '5' });
+    // The pod must exit although the quorum needs it.
+    await scaleUp({ POD_DRAIN_SECONDS: '5', SKERRY_STOP_WAIT_MS_MAX: '0' });
     // Partitions that north-2 is to take over cannot move while it is away.
     await pods.end(2);
     pods.replicas = 3;
@@ -133,7 +138,7 @@ test.skipIf(!hasHelm)(
     pods.replicas = 4;
     for (const ordinal of [0, 1, 2, 3])
       pods.start(ordinal, { ...pods.certificates(ordinal), SKERRY_BOOTSTRAP_TOKEN: token, SKERRY_ACCESS_TOKEN: token });
-    await until('north-3 to be a member', () => pods.log(3).includes('"the node is a member"'), 60_000);
+    await until('north-3 to be a member', () => pods.log(3).includes('has caught up with the region'), 60_000);
     pods.replicas = 3;
     expect(await pods.end(3)).toBe(0);
     expect(pods.log(3)).toContain('"the node is drained"');

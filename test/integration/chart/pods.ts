@@ -94,12 +94,15 @@ export class Pods {
     const here = (text: string): string =>
       text
         .replaceAll('$(SKERRY_NODE)', node)
-        .replaceAll(/north-(\d)\.north-nodes:(\d+)/g, (_, pod, port) => this.address(Number(pod), Number(port)))
+        .replaceAll(/north-(\d)\.north-nodes[a-z.]*:(\d+)/g, (_, pod, port) => this.address(Number(pod), Number(port)))
         .replace(/^\/data\b/, join(this.#home, node))
-        .replace(' /pod/', ` ${this.#home}/`)
+        .replace(/^\/pod\//, `${this.#home}/`)
+        .replace(/^\/tmp\/skerry\.pid$/, join(this.#home, node, 'pid'))
         .replace('/var/run/secrets/kubernetes.io/serviceaccount', this.#home);
     const env = {
-      ...Object.fromEntries(this.#container.env.map(({ name, value = node }) => [name, here(value)])),
+      ...Object.fromEntries(
+        this.#container.env.map(({ name, value = name === 'SKERRY_NODE' ? node : '' }) => [name, here(value)]),
+      ),
       PATH: [this.#home, dirname(process.execPath), process.env['PATH']].join(delimiter),
       SKERRY_HOST: '127.0.0.1',
       SKERRY_CLIENT_PORT: String(this.#port(ordinal, firstPort)),

@@ -40,7 +40,7 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
     expect(await dev.skerry(...inside, '--', 'true')).toEqual({
       code: 2,
       out: '',
-      err: 'refused: another client holds the lock l\n',
+      err: expect.stringMatching(/^refused: \S+ \(pid \d+\) holds the lock l\n$/) as string,
     });
     expect(await dev.skerry('lock', 'l', '--no-wait', '--', 'true')).toMatchObject({ code: 0 });
     expect(await dev.skerry('status')).toMatchObject({ code: 0, out: expect.stringMatching(/leader/) as string });

@@ -81,6 +81,17 @@ describe('skerry dev with several regions', { timeout: 180_000 }, () => {
       code: 3,
       err: expect.stringContaining('timeout') as string,
     });
+    expect(await dev.skerry('kv', 'get', 'a')).toEqual({
+      code: 0,
+      out: 'meanwhile\n',
+      err: expect.stringContaining('region-1 is unreachable') as string,
+    });
+    expect((await dev.skerry('kv', 'get', 'a', '--home', 'region-9')).err).toContain(
+      'no region named region-9 is known',
+    );
+    expect(await dev.skerry('kv', 'history', 'a', '--home', 'region-2')).toMatchObject({ code: 0, err: '' });
+    const locking = await dev.skerry('lock', 'l', '--endpoint', endpoints[0] ?? '', '--timeout', '300', '--', 'true');
+    expect(locking.code).toBe(3);
 
     expect(await dev.skerry('chaos', 'start-region', 'region-1')).toMatchObject({ code: 0 });
     await untilRead(dev, 1, 'a', 'meanwhile');

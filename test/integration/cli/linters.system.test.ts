@@ -32,13 +32,44 @@ describe.skipIf(!has('helm'))('the chart (skipped without helm)', () => {
   });
 
   test('makes nodes that know each other and other regions, with TLS', () => {
-    const { code, said } = template('tls.secret=certs', 'regions.south={wss://s:7111}', 'env.SKERRY_LOG_LEVEL=debug');
+    const { code, said } = template('tls.secret=certs', 'qualifiedNames=true', 'regions.south={wss://s:7111}');
     expect(code, said).toBe(0);
-    expect(said).toContain('north-2=wss://north-2.north-nodes:7111');
+    expect(said).toContain('north-2=wss://north-2.north-nodes.default.svc.cluster.local:7111');
     expect(said).toContain('south=wss://s:7111');
   });
 
+  test('renders the values of 0.2 with their image, and with the names that their certificates have', () => {
+    const { code, said } = template('tls.secret=certs');
+    expect(code, said).toBe(0);
+    expect(said).toMatch(/image: 'skerry:\d/);
+    expect(said).toContain('wss://$(SKERRY_NODE).north-nodes:7110');
+    expect(template().said).toContain('ws://$(SKERRY_NODE).north-nodes.default.svc.cluster.local:7110');
+  });
+
+  test('mounts the listed Secrets', () => {
+    const { said } = template('secrets={nats}');
+    expect(said).toContain('{ name: secret-0, mountPath: /secrets/nats, readOnly: true }');
+    expect(said).toContain('{ name: secret-0, secret: { secretName: "nats"');
+  });
+
+  test('keeps the short names on request, and gives a 0.2 image only a probe that it knows', () => {
+    const { code, said } = template('qualifiedNames=false', 'image.tag=0.2.0');
+    expect(code, said).toBe(0);
+    expect(said).toContain('ws://$(SKERRY_NODE).north-nodes:7110');
+    expect(said).toContain('/readyz?mode=local');
+  });
+
+  test('has a startup probe and a readiness probe for rollouts, and sets a variable only once when `env` overrides it', () => {
+    const { said } = template('env.SKERRY_ZONE=rack-1');
+    expect(said).toContain('startupProbe:');
+    expect(said).toContain('/readyz?mode=rolling');
+    expect(said.match(/name"?: ?"?SKERRY_ZONE/g)).toHaveLength(1);
+  });
+
   test.each([
+    [['tls.secret=certs', 'tls.certManager.issuerRef.name=ca'], 'not both'],
+    [['external.serviceType=ClusterIP'], 'needs external.domain'],
+    [['external.domain=example.com', 'external.serviceType=LoadBalancer'], 'enable TLS first'],
     [['nodes=2'], '/nodes'],
     [['region=-x'], '/region'],
     [['region=north.'], '/region'],
@@ -64,9 +95,13 @@ describe.skipIf(!has('docker-compose'))('containers (skipped without docker-comp
   ])('%s runs nodes whose settings can be used', (file, count) => {
     const { code, said } = run('docker-compose', '-f', `${infra}containers/${file}`, 'config', '--format', 'json');
     expect(code, said).toBe(0);
-    const { services } = JSON.parse(said) as { services: Record<string, { environment: Record<string, string> }> };
+    const { services } = JSON.parse(said) as {
+      services: Record<string, { environment: Record<string, string>; restart: string }>;
+    };
     const nodes = Object.values(services);
     expect(nodes).toHaveLength(count);
+    // Docker does not apply `on-failure` after a reboot.
+    expect(new Set(nodes.map(({ restart }) => restart))).toEqual(new Set(['unless-stopped']));
     // What the image sets itself.
     const image = { SKERRY_HOST: '0.0.0.0', SKERRY_DATA_FOLDER: '/data' };
     for (const { environment } of nodes) loadConfig({ environment: { ...image, ...environment } });

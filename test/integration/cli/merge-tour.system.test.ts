@@ -143,6 +143,10 @@ describe('two regions that were apart', { timeout: 180_000 }, () => {
     expect(out.replaceAll(/^\d+:\d+\t/gm, '')).toBe(
       'w/1\toverwrote\tone (region-1)\tto two (region-2)\nw/2\toverwrote\tone (region-1)\tto two (region-2)\n',
     );
+    // A purge leaves these records, and has to say so.
+    expect((await dev.skerry('kv', 'purge', 'w/1')).err).toContain('skerry conflicts ls w/1');
+    const url = `${dev.nodes()[0]?.client.replace('ws', 'http')}/v1/purge/w%2F1`;
+    expect(await (await fetch(url, { method: 'POST' })).json()).toMatchObject({ valid: true, conflicts: true });
   });
 });
 

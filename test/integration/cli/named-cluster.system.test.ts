@@ -96,6 +96,7 @@ test('commands reach every node through a proxy with a path, and only with a tok
     expect(await statusOf(`${node}/status`, 'wrong')).toBe(401);
     expect(await statusOf(`${node}/admin/backup`, token)).toBe(403);
     expect(await statusOf(`${node}/admin/backup`, bootstrapToken)).toBe(200);
+    expect(await statusOf(`${node}/admin/regions/region-1/leased-keys`, token)).toBe(403);
     expect(await statusOf(`${node}/metrics`, bootstrapToken)).toBe(404);
   }
   expect(await statusOf('unknown/status', bootstrapToken)).toBe(404);

@@ -48,7 +48,7 @@ export async function inspect(page: Page, name: string): Promise<void> {
   }
 }
 
-const pictureHeightMax = 1_400;
+const pictureHeightMax = 1_700;
 
 /** Saves a screenshot for the manual, if `npm run screenshots` asked for them. */
 export async function takeScreenshot(page: Page, name: string): Promise<void> {

@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { DevProcess } from '../cli/dev-process.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
@@ -38,10 +38,6 @@ describe.skipIf(chromiumPath === null)(
       db = await connect({ endpoints: [clientUrl(1, 2)], region: 'region-1' });
       other = await connect({ endpoints: [clientUrl(2, 1)], region: 'region-2' });
       await fill(db);
-      // The page may connect only to the nodes that were known when it was served.
-      const policy = async (): Promise<string> => (await fetch(address)).headers.get('content-security-policy') ?? '';
-      for (const region of [2, 3])
-        await vi.waitFor(async () => expect(await policy()).toContain(clientUrl(region, 1)), 20_000);
       ({ page, problems } = await openPage(browser, address));
     }, 60_000);
 
@@ -61,7 +57,9 @@ describe.skipIf(chromiumPath === null)(
           .getByText('healthy')
           .count();
       expect([await working('region-1'), await working('region-2'), await working('region-3')]).toEqual([3, 1, 1]);
-      expect(await page.getByRole('table', { name: 'Links between regions' }).getByText('up').count()).toBe(6);
+      const links = page.getByRole('table', { name: 'Links between regions' });
+      await expect.poll(() => links.getByText('up').count(), { timeout: 10_000 }).toBe(6);
+      await page.getByRole('list', { name: 'Summary' }).getByText('5 of 5').waitFor();
       await inspect(page, 'map');
       await takeScreenshot(page, 'map');
     });
@@ -121,8 +119,22 @@ describe.skipIf(chromiumPath === null)(
       await page.getByRole('button', { name: 'Add' }).click();
       await page.getByRole('button', { name: 'Remove green' }).waitFor();
       expect((await db.setOf('tags').values()).value).toEqual(['green', 'red']);
-      await page.goto(`${address}#/keys/note`);
-      await page.getByText('"bread"').waitFor();
+    });
+
+    test('a bounded counter shows its shares, and refuses to give more than it has', async () => {
+      await page.goto(`${address}#/keys/tickets`);
+      await page.getByText('bounded counter', { exact: true }).waitFor();
+      await page.getByRole('table', { name: 'Share of each region' }).getByText('region-1').waitFor();
+      await page.getByRole('combobox', { name: 'Operation' }).selectOption('take');
+      for (const [amount, shown] of [
+        ['501', 'Nothing was taken'],
+        ['2', '498'],
+      ] as const) {
+        await page.getByRole('spinbutton', { name: 'Amount' }).fill(amount);
+        await page.getByRole('button', { name: 'Apply' }).click();
+        await page.getByRole('region', { name: 'tickets', exact: true }).getByText(shown).first().waitFor();
+      }
+      expect((await db.boundedCounter('tickets').get()).value?.total).toBe(498n);
     });
 
     test('keys are searched, made and deleted', async () => {
@@ -228,15 +240,74 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('The network is fully connected.').waitFor();
     });
 
-    test('the console goes on when the node that served it dies, and says so', async () => {
-      await view('Map');
+    test('datacenter outage: acknowledged majority writes survive, the leader moves, and one incident opens', async () => {
+      await page.getByRole('link', { name: 'Datacenter outage' }).click();
+      await page.getByRole('button', { name: 'Elect and write' }).click();
+      await page.getByRole('button', { name: 'Kill region-3' }).click();
+      await page.getByText(/The application in region-[12] leads, and no operator was needed/).waitFor();
+      const rows = page.getByRole('table', { name: 'Writes before the outage' }).locator('tbody tr');
+      await expect
+        .poll(() => rows.allInnerTexts(), { timeout: 10_000 })
+        .toEqual([
+          expect.stringMatching(/^set\s+up\s+acknowledged\s+present$/),
+          expect.stringMatching(/majority'\s+up\s+acknowledged by .*\s+present$/),
+          expect.stringMatching(/^set\s+cut\s+acknowledged\s+missing, although acknowledged$/),
+          expect.stringMatching(/majority'\s+cut\s+not acknowledged: timed out\s+missing$/),
+        ]);
+      await page.getByText('1 open incident: Region region-3 is down').waitFor();
+      await inspect(page, 'outage');
+      await takeScreenshot(page, 'outage');
+
+      await page.getByRole('link', { name: 'Show details' }).click();
+      await page.getByRole('heading', { name: '1 open incident' }).waitFor();
+      await page.getByText('work in region-1 and region-2').waitFor();
+      const link = page.getByRole('row', { name: 'region-3 → region-1' });
+      expect(await link.innerText()).toMatch(/down\s+unknown\s+unknown/);
+      await inspect(page, 'incident');
+      await takeScreenshot(page, 'incident');
+
+      await page.goto(`${address}#/try/outage`);
+      await page.getByRole('button', { name: 'Restart region-3' }).click();
+      await expect.poll(() => rows.getByText('present').count(), { timeout: 30_000 }).toBe(4);
+    });
+
+    test('every view works after the node that served the page dies, and shows the incident', async () => {
+      // A new page has an empty cache, and has shown no view but the map.
+      await page.close();
+      expect(problems).toEqual([]);
+      ({ page, problems } = await openPage(browser, address));
+      await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
+      await page.waitForFunction(() =>
+        performance.getEntriesByType('resource').some(({ name }) => name.endsWith('.wasm')),
+      );
       await order(2, 'chaos/nodes', { action: 'kill', node: 'region-1-1' });
       await page.getByText(/region-1-1 is unreachable\. The console has switched to region-1-\d/).waitFor();
-      await page.getByRole('heading', { name: '1 problem' }).waitFor();
-      await page.getByText('2 of 3 nodes up and cannot tolerate another failure').waitFor();
-      await inspect(page, 'trouble');
+      await page.getByText('region-1 cannot tolerate another failure').waitFor();
+      const shows = async (text: string | RegExp): Promise<void> => {
+        await page.getByRole('main').getByText(text).first().waitFor();
+        await page.getByText('1 open incident: Node region-1-1 is down').waitFor();
+      };
+
+      await page.getByRole('link', { name: 'region-1-1', exact: true }).focus();
+      await page.keyboard.press('Enter');
+      await shows('Check its log and restart it.');
+      await page.goto(`${address}#/nodes/region-1%2Fregion-1-2`);
+      await shows('Leader elections');
+      await inspect(page, 'node');
+      await view('Events');
+      await shows(/region-1-1 became unreachable from region-1-/);
+      // This happened before the page was opened.
+      await shows(/region-3 became unreachable from region-/);
       await view('Keys');
-      await page.getByRole('button', { name: 'users/' }).waitFor();
+      await page.getByRole('treeitem', { name: 'note' }).click();
+      await shows('"bread"');
+      await view('Conflicts');
+      await shows('lost to');
+      await view('Traffic');
+      await shows('all errors');
+      await view('Try it');
+      await page.getByRole('button', { name: 'Write a key' }).click();
+      await shows('was committed by a majority of region-1');
       expect(problems).toEqual([]);
     });
 

@@ -1,4 +1,5 @@
 import type { Client } from '@skerry/client';
+import { until } from '../../../packages/server/src/testing/until.ts';
 
 /** Values that a careless page would run, turn around, or choke on; and what it has to show of each. */
 export const nasty = [
@@ -15,6 +16,19 @@ export const nasty = [
   { what: 'empty', key: 'nasty/empty', value: '', shows: 'empty' },
 ] as const;
 
+/** A region rejects bounded counters until the other regions have announced their support, shortly after they connect. */
+function addTickets(db: Client): Promise<void> {
+  const isAdded = async (): Promise<boolean> => {
+    try {
+      return (await db.boundedCounter('tickets').add(500)).valid;
+    } catch (error) {
+      if ((error as { code?: string }).code === 'UPGRADE_FIRST') return false;
+      throw error;
+    }
+  };
+  return until('all regions to announce bounded counters', isAdded, 30_000);
+}
+
 /** Something of every kind. */
 export async function fill(db: Client): Promise<void> {
   const settings = JSON.stringify({
@@ -27,6 +41,7 @@ export async function fill(db: Client): Promise<void> {
     db.set('app/mode', 'fast'),
     db.set('app/settings', settings),
     db.counter('visits').add(1_234_567),
+    addTickets(db),
     db.setOf('tags').add('red'),
     db.setOf('tags').add('blue'),
     db.flag('beta').enable(),

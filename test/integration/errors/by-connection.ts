@@ -147,7 +147,7 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
   UNKNOWN_FIELD: [
     {
       what: 'a request with one element more',
-      provoke: (node) => refusalOf(node, [1, 1, null, null, [13], null, 'more']),
+      provoke: (node) => refusalOf(node, [1, 1, null, null, [13], null, null, 'more']),
       counted: 'client_request_errors_total',
     },
     {

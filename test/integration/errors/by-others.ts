@@ -38,6 +38,45 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
   ],
+  TOO_STALE: [
+    {
+      what: 'a local read with a limit, on a node that has no leader',
+      on: alone,
+      provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/k?consistent=false&maxStalenessMs=1000`),
+      counted,
+    },
+  ],
+  NOT_SYNCHRONIZED: [
+    {
+      what: 'the readiness check of a region that has never reached its peer',
+      on: { config: { regions: [{ region: 'region-2', urls: ['ws://127.0.0.1:9'] }] } },
+      provoke: (node) => problemOf(`${node.server.adminUrl}/readyz?mode=synced`),
+      counted: 'admin_request_errors_total',
+    },
+  ],
+  IDEMPOTENCY_KEY_REUSED: [
+    {
+      what: 'two values under one Idempotency-Key',
+      provoke: async (node) => {
+        const put = { method: 'PUT', headers: { 'idempotency-key': 'one' } };
+        await fetch(`${node.httpUrl}/v1/kv/k`, { ...put, body: 'a' });
+        return problemOf(`${node.httpUrl}/v1/kv/k`, { ...put, body: 'b' });
+      },
+      counted,
+    },
+  ],
+  PATCH_CONFLICT: [
+    {
+      what: 'the removal of a member that a document lacks',
+      provoke: (node) =>
+        problemOf(`${node.httpUrl}/v1/doc/d`, {
+          method: 'PATCH',
+          headers: { 'content-type': 'application/json-patch+json' },
+          body: '[{"op": "remove", "path": "/a"}]',
+        }),
+      counted,
+    },
+  ],
   PRECONDITION_FAILED: [
     {
       what: 'If-None-Match of a key that is there',

@@ -19,6 +19,7 @@ const add = {
 } as const;
 const local = { ...set, consistent: false } as const;
 const grant = { kind: 'leaseGrant', lease: 'taken', ttlMs: 60_000, key: 'k' } as const;
+const past = { ...get, kind: 'range', prefix: false, after: '', limit: 1, changedOnly: false } as const;
 const addressless = { peerUrl: 'ws://127.0.0.1:9', clientUrl: '', adminUrl: '', learner: false, replica: null };
 
 /** The disk counts as full from the start: less is left than the reserve. */
@@ -258,6 +259,20 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       },
       counted,
     },
+  ],
+  HISTORY_DISABLED: [
+    {
+      what: 'a region that was founded without history',
+      on: { config: { history: false } },
+      provoke: (node) => codeOf(node, { ...past, revision: 1 }),
+      counted,
+    },
+  ],
+  HISTORY_TRIMMED: [
+    { what: 'a revision before the first', provoke: (node) => codeOf(node, { ...past, revision: 0 }), counted },
+  ],
+  REVISION_UNKNOWN: [
+    { what: 'a revision in the future', provoke: (node) => codeOf(node, { ...past, revision: 2 ** 40 }), counted },
   ],
   CURSOR_INVALID: [
     {

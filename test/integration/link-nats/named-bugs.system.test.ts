@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { freePorts } from '../../lib/ports.ts';
+import { startLeafNodes } from './leaf-nodes.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, range, twoRegions, until } from './party.ts';
 import { Relay } from './relay.ts';
@@ -65,19 +65,8 @@ describe.skipIf(!hasNatsServer)('as others saw it (skipped without nats-server)'
   });
 
   test('leaf nodes that do not catch up (nats-server #7530): logs written while the hub was away are read after', async () => {
-    const [leafPort = 0] = await freePorts(1);
-    const hub = await NatsServer.start({
-      config: 'leaf-hub.conf',
-      name: 'hub',
-      env: { NATS_DOMAIN: 'region-1', NATS_LEAF_PORT: String(leafPort) },
-    });
-    const leaf = await NatsServer.start({
-      config: 'leaf-region.conf',
-      name: 'leaf',
-      env: { NATS_DOMAIN: 'region-2', NATS_HUB: `"nats-leaf://127.0.0.1:${leafPort}"` },
-    });
-    const one = new Party('region-1', { servers: [hub.url] });
-    const two = new Party('region-2', { servers: [leaf.url] });
+    const { hub, options } = await startLeafNodes(['region-1', 'region-2']);
+    const [one, two] = options.map((each, i) => new Party(`region-${i + 1}`, each)) as [Party, Party];
     one.knows(two);
     two.knows(one);
     one.read(two, 1);

@@ -13,13 +13,19 @@ const program = [process.env['SKERRY_NATS_SERVER'] ?? 'nats-server', '/usr/sbin/
 
 export const hasNatsServer: boolean = program !== undefined;
 
-const infra = join(import.meta.dirname, '..', '..', '..', 'infra', 'nats');
+/** `handshake_first` exists since 2.10. */
+export const hasHandshakeFirst: boolean =
+  program !== undefined && !/v2\.\d\./.test(spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout);
+
+export const samples: string = join(import.meta.dirname, '..', '..', '..', 'infra', 'nats');
 
 export interface NatsServerOptions {
   /** A file of `infra/nats`, or the text of a configuration; both may use the environment. */
   readonly config: string;
   readonly env?: Readonly<Record<string, string>>;
   readonly name?: string;
+  /** The default is a free port. */
+  readonly port?: number;
 }
 
 const running = new Set<NatsServer>();
@@ -46,7 +52,7 @@ export class NatsServer {
 
   /** With its port, not started yet. */
   static async prepare(options: NatsServerOptions): Promise<NatsServer> {
-    const [port = 0] = await freePorts(1);
+    const [port = 0] = options.port === undefined ? await freePorts(1) : [options.port];
     const server = new NatsServer(options, port);
     running.add(server);
     return server;
@@ -63,7 +69,7 @@ export class NatsServer {
   async start(): Promise<void> {
     if (program === undefined) throw new Error('there is no nats-server');
     const { config, env = {}, name = 'nats' } = this.#options;
-    let file = join(infra, config);
+    let file = join(samples, config);
     if (!config.endsWith('.conf')) writeFileSync((file = join(this.folder, 'nats.conf')), config);
     const child = spawn(program, ['-c', file, '-l', join(this.folder, 'log')], {
       stdio: ['ignore', 'ignore', 'pipe'],
@@ -78,7 +84,8 @@ export class NatsServer {
     this.#complaint = '';
     child.stderr.on('data', (data) => (this.#complaint += String(data)));
     this.#running = { child };
-    while (!(await greets(this.port))) {
+    const sign = config.includes('handshake_first') ? 'connect' : 'data';
+    while (!(await greets(this.port, sign))) {
       if (child.exitCode !== null) throw new Error(this.#obituary());
     }
   }
@@ -100,6 +107,11 @@ export class NatsServer {
 
   pause(): void {
     this.#running?.child.kill('SIGSTOP');
+  }
+
+  /** Makes the server read its configuration again. */
+  reload(): void {
+    this.#running?.child.kill('SIGHUP');
   }
 
   resume(): void {
@@ -140,13 +152,13 @@ export async function removeServers(): Promise<void> {
   for (const server of running) await server.remove();
 }
 
-/** A NATS server speaks first. */
-function greets(port: number): Promise<boolean> {
+/** A NATS server sends data first, unless it waits for a TLS handshake. */
+function greets(port: number, sign: 'connect' | 'data'): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = dial(port, '127.0.0.1');
     // An answer later than this is asked for again.
     const timer = setTimeout(() => socket.destroy(), 1000);
-    socket.once('data', () => {
+    socket.once(sign, () => {
       resolve(true);
       socket.destroy();
     });

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { filesOf } from '../../../packages/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/cli/src/certs/folder.ts';
 import { freePorts } from '../../lib/ports.ts';
-import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
+import { hasHandshakeFirst, hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, twoRegions, until } from './party.ts';
 
 /** Certificates of two authorities that know nothing of each other, each as `skerry certs create` makes them. */
@@ -35,14 +35,14 @@ function certificates(authority: string, name = 'a'): () => { ca: string; cert: 
 }
 
 /** A server that wants certificates of our authority, and shows that of `name`. */
-async function server(authority: string, name: string): Promise<string> {
+async function server(authority: string, name: string, more = ''): Promise<string> {
   const { cert, key } = filesOf(join(folder, authority), name);
   const { ca } = filesOf(join(folder, 'ours'), name);
   const { port } = await NatsServer.start({
     config: `port: $NATS_PORT
       host: 127.0.0.1
       jetstream { store_dir: $NATS_STORE }
-      tls { cert_file: "${cert}", key_file: "${key}", ca_file: "${ca}", verify: true }`,
+      tls { cert_file: "${cert}", key_file: "${key}", ca_file: "${ca}", verify: true, ${more} }`,
   });
   return `tls://127.0.0.1:${port}`;
 }
@@ -90,6 +90,28 @@ describe.skipIf(!hasNatsServer)('a link to NATS with TLS (skipped without nats-s
     await until('it was refused', () => one.metric('connect_failures_total') > 0);
     tls = certificates('ours')();
     await until('it is in', () => one.metric('connected') === 1);
+  });
+});
+
+describe.skipIf(!hasHandshakeFirst)('a server with handshake_first (skipped without nats-server 2.10)', () => {
+  test('links regions without any further setting', async () => {
+    const servers = [await server('ours', 'here', 'handshake_first: true')];
+    const [one, two] = await twoRegions({ servers, tls: certificates('ours') });
+    two.read(one, 1);
+    one.publish(1);
+    await until('the entry arrives', () => two.lastEntry === 1);
+  });
+
+  test('must have a certificate for its address, and the link then uses a server that greets first', async () => {
+    const [port = 0] = await freePorts(1);
+    const wrong = await server('ours', 'elsewhere', 'handshake_first: true, timeout: 0.5');
+    const one = new Party('region-1', { servers: [wrong, `tls://127.0.0.1:${port}`], tls: certificates('ours') });
+    await until('the name is refused', () => one.link.error()?.includes('for nats.example, not for') === true);
+    const { ca, cert, key } = filesOf(join(folder, 'ours'), 'here');
+    const tls = `tls { cert_file: "${cert}", key_file: "${key}", ca_file: "${ca}" }`;
+    await NatsServer.start({ config: `listen: "127.0.0.1:${port}"\n${tls}`, port });
+    await until('the link is connected', () => one.metric('connected') === 1);
+    expect(one.link.error()).toBeNull();
   });
 });
 

@@ -1,6 +1,9 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { freePorts } from '../../lib/ports.ts';
-import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
+import { startLeafNodes } from './leaf-nodes.ts';
+import { hasNatsServer, NatsServer, removeServers, samples } from './nats-server.ts';
 import { closeParties, Party, range, until, type PartyOptions } from './party.ts';
 
 afterEach(async () => {
@@ -31,15 +34,8 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
   });
 
   test('with a NATS each, joined by leaf nodes, exchange frames and logs, and a leaf alone goes on writing', async () => {
-    const [leafPort = 0] = await freePorts(1);
-    const hubEnv = { NATS_DOMAIN: 'region-1', NATS_LEAF_PORT: String(leafPort) };
-    const hub = await NatsServer.start({ config: 'leaf-hub.conf', name: 'region-1', env: hubEnv });
-    const leaves: NatsServer[] = [];
-    for (const name of regions.slice(1)) {
-      const env = { NATS_DOMAIN: name, NATS_HUB: `"nats-leaf://127.0.0.1:${leafPort}"` };
-      leaves.push(await NatsServer.start({ config: 'leaf-region.conf', name, env }));
-    }
-    const parties = await exchange([hub, ...leaves].map(({ url }) => ({ servers: [url] })));
+    const { hub, options } = await startLeafNodes(regions);
+    const parties = await exchange(options);
     await hub.kill();
     parties[1]?.publishEach(101, 110);
     await until('taken by the leaf', () => parties[1]?.published === 110);
@@ -47,7 +43,22 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
     await until('read by the others', () => others(parties[1], parties).every((party) => has(party, parties[1], 110)));
   });
 
-  test('with a NATS each, joined by gateways, exchange frames and logs', async () => {
+  test('are refused by the hub and leaf samples without the password, or without a certificate', async () => {
+    for (const { servers, tls } of (await startLeafNodes(regions.slice(0, 2))).options) {
+      const anonymous = new Party('region-1', { servers: servers.map((url) => url.replace(/\/\/.*@/, '//')), tls });
+      const uncertified = new Party('region-1', { servers, tls: () => ({ ...tls(), cert: '', key: '' }) });
+      const fails = ({ link }: Party, reason: string): boolean => link.error()?.includes(reason) === true;
+      await until('the password is required', () => fails(anonymous, 'Authorization Violation'));
+      await until('the certificate is required', () => fails(uncertified, 'certificate of this node'));
+      expect([anonymous.metric('connects_total'), uncertified.metric('connects_total')]).toEqual([0, 0]);
+    }
+  });
+
+  test('with a NATS each, joined by gateways, exchange frames and logs with the minimal permissions', async () => {
+    const [sample, permissions] = ['gateway.conf', 'permissions.conf'].map((name) =>
+      readFileSync(join(samples, name), 'utf8'),
+    );
+    const config = `${sample}authorization { users: [{ user: me, password: a, permissions: {\n${permissions}} }] }`;
     const ports = await freePorts(6);
     const gateways = regions.map((name, i) => `{name: ${name}, url: "nats://127.0.0.1:${ports[3 + i]}"}`);
     const servers = await Promise.all(
@@ -59,10 +70,10 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
           NATS_GATEWAY_PORT: String(ports[3 + i]),
           NATS_GATEWAYS: `[${gateways.join(', ')}]`,
         };
-        return NatsServer.start({ config: 'gateway.conf', name, env });
+        return NatsServer.start({ config, name, env });
       }),
     );
-    await exchange(servers.map(({ url }) => ({ servers: [url] })));
+    await exchange(servers.map(({ port }) => ({ servers: [`nats://me:a@127.0.0.1:${port}`] })));
   });
 });
 
@@ -83,6 +94,7 @@ async function exchange(options: readonly PartyOptions[]): Promise<Party[]> {
     50_000,
   );
   for (const party of parties) {
+    expect(party.metric('permission_errors_total')).toBe(0);
     for (const other of others(party, parties)) {
       const { region } = other;
       expect(party.batches.filter((batch) => batch.region === region).map(({ first }) => first)).toEqual(range(1, 100));

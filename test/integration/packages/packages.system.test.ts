@@ -71,12 +71,19 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     await project.run(project.bin('skerry'), 'kv', 'set', 'greeting', 'hello');
     expect(await project.run(project.bin('skerry'), 'kv', 'get', 'greeting')).toBe('hello\n');
     await project.run(project.bin('skerry'), 'doc', 'set', 'note', '{"title":"Shopping"}');
+    const served = await fetch(`${endpoint.replace('ws:', 'http:')}/v1/doc/note?raw`);
+    expect(await served.text()).toBe('{"title":"Shopping"}');
     expect(await project.run(project.bin('skerry'), 'lock', 'l', '--', 'echo', 'held')).toBe('held\n');
   });
 
   test('a few lines with the client run', async () => {
     project.write('program.js', program('@skerry/client'));
     expect(await project.run(process.execPath, 'program.js')).toBe(printed);
+  });
+
+  test('so do they with the client inside the package skerry', async () => {
+    project.write('inside.js', program('skerry/client'));
+    expect(await project.run(process.execPath, 'inside.js')).toBe(printed);
   });
 
   test('so does the program of the README', async () => {
@@ -139,7 +146,8 @@ function show(...words) { document.querySelector('p').textContent = words.join('
     }
   });
 
-  test('a git URL of the repository has all of it in one package', async () => {
+  // This installs and builds the whole workspace, which takes two minutes on two cores.
+  test('a git URL of the repository has all of it in one package', { timeout: 480_000 }, async () => {
     const other = new Project();
     try {
       await other.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', `git+file://${repository}`);

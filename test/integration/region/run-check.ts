@@ -17,10 +17,10 @@ export async function runVariant(
   expect(seen).toEqual(expect.arrayContaining(events.map((event) => `sometimes: ${event}`)));
 }
 
-async function runShort(
+export async function runShort(
   context: TestContext,
   scenario: Scenario,
-  options: Pick<ScenarioContext, 'trials' | 'only'>,
+  options: Pick<ScenarioContext, 'trials' | 'only' | 'link'>,
 ): Promise<Report> {
   const report = await scenario.run({ ...options, short: true, say: () => {} });
   expect(report.violations).toEqual([]);

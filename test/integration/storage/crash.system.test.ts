@@ -59,11 +59,10 @@ describe.skipIf(disk === null)('a storage whose power is cut (skipped without lo
         await child.until(() => child.lines.length >= lines);
         disk.cutPower();
         await child.kill();
-        disk.unmount();
+        disk.replug();
         const acks = acknowledgedIn(child.lines);
         expect(acks.length, `round ${round}`).toBeGreaterThan(0);
         acknowledged = Math.max(acknowledged, ...acks);
-        disk.mount();
         const storage = await openStorage({ folder: `${disk.folder}/node`, events, journalFileBytes });
         checkBatches(storage, acknowledged);
         await storage.close();

@@ -1,5 +1,5 @@
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -120,6 +120,18 @@ export class Ext4Disk {
   unmount(): void {
     execFileSync('umount', [this.folder]);
     this.#mounted = false;
+  }
+
+  /**
+   * Mounts a copy of the image. A mount namespace that another test has created keeps the dead file system alive, and
+   * mounting the same file again would return that one.
+   */
+  replug(): void {
+    this.unmount();
+    const copy = `${this.#image}.copy`;
+    execFileSync('cp', ['--sparse=always', this.#image, copy]);
+    renameSync(copy, this.#image);
+    this.mount();
   }
 
   remove(): void {

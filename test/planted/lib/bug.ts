@@ -12,6 +12,10 @@ export type Bench =
   | { readonly kind: 'splits' }
   /** The same, and regions evict each other, meet late, and are put back to backups. */
   | { readonly kind: 'returns' }
+  /** Real clients wait for a majority of regions while the voters change. */
+  | { readonly kind: 'voters' }
+  /** Regions record history. */
+  | { readonly kind: 'history' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
   | { readonly kind: 'raft' }
   /** Unit tests: files, from the repository's folder. */
@@ -39,6 +43,8 @@ export const bank: Bench = { kind: 'bank' };
 export const placement: Bench = { kind: 'placement' };
 export const splits: Bench = { kind: 'splits' };
 export const returningRegions: Bench = { kind: 'returns' };
+export const votingRegions: Bench = { kind: 'voters' };
+export const history: Bench = { kind: 'history' };
 export const raft: Bench = { kind: 'raft' };
 
 export function tests(...files: string[]): Bench {

@@ -4,14 +4,17 @@ import { basename, join } from 'node:path';
 import { plant, type PlantedBug } from './bug.ts';
 import { runChild } from './child.ts';
 
-/** What a run of simulator and unit tests needs of the repository. */
+/** What a run of the simulator and the tests needs of the repository. */
 const copied = [
   'packages',
   'test/setup',
+  'test/lib',
+  'test/integration/region',
   'package.json',
   'tsconfig.base.json',
   'tsconfig.pure.json',
   'tsconfig.node.json',
+  'tsconfig.test.json',
   'vitest.config.ts',
 ];
 

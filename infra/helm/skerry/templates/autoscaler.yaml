@@ -30,37 +30,5 @@ spec:
     scaleDown:
       stabilizationWindowSeconds: {{ $scaling.idleSeconds }}
       # Let each pod exit before the next one is drained.
-      policies: [{ type: Pods, value: 1, periodSeconds: {{ include "skerry.graceSeconds" . }} }]
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ .Release.Name }}-pod
-  labels: {{- include "skerry.labels" . | nindent 4 }}
-data:
-  added-pod.mjs: | {{- .Files.Get "files/added-pod.mjs" | nindent 4 }}
----
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "skerry.labels" . | nindent 4 }}
----
-# A terminating pod reads the desired replica count to distinguish a scale-down from a restart.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "skerry.labels" . | nindent 4 }}
-rules:
-  - { apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [{{ .Release.Name }}], verbs: [get] }
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "skerry.labels" . | nindent 4 }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .Release.Name }} }
-subjects:
-  - { kind: ServiceAccount, name: {{ .Release.Name }}, namespace: {{ .Release.Namespace }} }
+      policies: [{ type: Pods, value: 1, periodSeconds: {{ add 60 $scaling.drainSeconds }} }]
 {{- end }}

@@ -1,4 +1,6 @@
+{{- include "skerry.derive" . -}}
 {{- include "skerry.check" . -}}
+{{- $derived := .Values.derived -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -6,11 +8,15 @@ metadata:
   labels: {{- include "skerry.labels" . | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-nodes
-  replicas: {{ include "skerry.replicas" . }}
+  {{- if not $derived.omitsReplicas }}
+  replicas: {{ $derived.replicas }}
+  {{- end }}
   # The first start needs all voters running together. Updates still proceed one pod at a time.
   podManagementPolicy: Parallel
-  # A node serves local reads before it votes again, so wait before updating the next pod.
+  {{- if $derived.isImage02 }}
+  # A 0.2 node reports ready before it votes again, so wait before updating the next pod.
   minReadySeconds: 15
+  {{- end }}
   selector:
     matchLabels: {{- include "skerry.labels" . | nindent 6 }}
   template:
@@ -20,15 +26,23 @@ spec:
       annotations:
         prometheus.io/scrape: 'true'
         prometheus.io/port: '7112'
-        prometheus.io/scheme: {{ include "skerry.http" . }}
+        prometheus.io/scheme: {{ $derived.http }}
       {{- end }}
     spec:
-      # On SIGTERM, the node transfers leadership before it exits.
-      terminationGracePeriodSeconds: {{ include "skerry.graceSeconds" . }}
-      {{- if .Values.autoscaling.enabled }}
+      # On SIGTERM, the node drains if it was scaled down, waits until the quorum can spare it, and transfers leadership.
+      terminationGracePeriodSeconds: {{ add 60 .Values.autoscaling.drainSeconds $derived.stopWaitSeconds }}
       serviceAccountName: {{ .Release.Name }}
-      {{- end }}
+      # Kubernetes copies the name to this deprecated field and back. Unless Helm owns both, a rollback to the 0.2 chart would keep the
+      # name but delete the account, and no pod could be created.
+      serviceAccount: {{ .Release.Name }}
+      # A Service named skerry-client would otherwise set SKERRY_CLIENT_PORT.
+      enableServiceLinks: false
       securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+      {{- range $name := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+      {{- with index $.Values $name }}
+      {{ $name }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - maxSkew: 1
@@ -41,12 +55,9 @@ spec:
         - name: skerry
           image: '{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}'
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- if .Values.autoscaling.enabled }}
-          # The initial pods bootstrap the region and are permanent. Additional pods join and leave it.
-          command:
-            - sh
-            - -c
-            - 'if [ "${SKERRY_NODE##*-}" -lt {{ .Values.nodes }} ]; then exec skerry server; else exec node /pod/added-pod.mjs; fi'
+          command: [sh, /pod/start.sh]
+          {{- with .Values.args }}
+          args: {{ toJson . }}
           {{- end }}
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           env:
@@ -65,23 +76,37 @@ spec:
             {{- end }}
             - { name: SKERRY_HOST, value: 0.0.0.0 }
             - { name: SKERRY_DATA_FOLDER, value: /data/node }
-            - { name: SKERRY_ADVERTISE_CLIENT_URL, value: {{ printf "%s://$(SKERRY_NODE).%s-nodes:7110" (include "skerry.ws" .) .Release.Name | quote }} }
-            - { name: SKERRY_ADVERTISE_PEER_URL, value: {{ printf "%s://$(SKERRY_NODE).%s-nodes:7111" (include "skerry.ws" .) .Release.Name | quote }} }
-            - { name: SKERRY_ADVERTISE_ADMIN_URL, value: {{ printf "%s://$(SKERRY_NODE).%s-nodes:7112" (include "skerry.http" .) .Release.Name | quote }} }
-            {{- if .Values.tls.secret }}
-            - { name: SKERRY_TLS_CA, value: /tls/ca.pem }
+            - { name: SKERRY_ADVERTISE_CLIENT_URL, value: '{{ $derived.ws }}://$(SKERRY_NODE).{{ $derived.advertisedDomain }}:7110' }
+            - { name: SKERRY_ADVERTISE_PEER_URL, value: '{{ $derived.ws }}://$(SKERRY_NODE).{{ $derived.advertisedDomain }}:7111' }
+            - { name: SKERRY_ADVERTISE_ADMIN_URL, value: '{{ $derived.http }}://$(SKERRY_NODE).{{ $derived.advertisedDomain }}:7112' }
+            {{- if $derived.hasTls }}
+            - { name: SKERRY_TLS_CA, value: '/tls/{{ if $derived.issuer }}$(SKERRY_NODE)-{{ end }}ca.pem' }
             - { name: SKERRY_TLS_CERT, value: /tls/$(SKERRY_NODE).pem }
             - { name: SKERRY_TLS_KEY, value: /tls/$(SKERRY_NODE)-key.pem }
-            {{- end }}
-            {{- if .Values.autoscaling.enabled }}
-            - { name: SKERRY_ENDPOINTS, value: {{ include "skerry.endpoints" . | quote }} }
-            {{- with .Values.autoscaling.tokenSecret }}
-            - name: SKERRY_ACCESS_TOKEN
-              valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: token } }
             {{- end }}
             - { name: POD_ACCOUNT_FOLDER, value: /var/run/secrets/kubernetes.io/serviceaccount }
             - { name: POD_SCALE_PATH, value: /apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ .Release.Name }}/scale }
             - { name: POD_DRAIN_SECONDS, value: {{ .Values.autoscaling.drainSeconds | quote }} }
+            - { name: POD_PERMANENT_COUNT, value: {{ $derived.permanentPods | quote }} }
+            - { name: POD_PID_FILE, value: /tmp/skerry.pid }
+            {{- if $derived.zoneFromNode }}
+            - { name: POD_NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            {{- end }}
+            {{- /* `env` overrides these. Kubernetes 1.35 copies the zone label from the node to the pod. */}}
+            {{- $defaults := dict
+              "SKERRY_ENDPOINTS" (dict "value" (include "skerry.endpoints" .))
+              "SKERRY_ZONE" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
+            {{- if not $derived.isImage02 }}
+            {{- $_ := set $defaults "SKERRY_AUTO_JOIN" (dict "value" "true") }}
+            {{- $_ := set $defaults "SKERRY_STOP_WAIT_MS_MAX" (dict "value" (toString (mul 1000 $derived.stopWaitSeconds))) }}
+            {{- end }}
+            {{- range $name, $secret := dict "SKERRY_BOOTSTRAP_TOKEN" $derived.bootstrapSecret "SKERRY_ACCESS_TOKEN" $derived.operatorSecret }}
+            {{- if $secret }}{{ $_ := set $defaults $name (dict "valueFrom" (dict "secretKeyRef" (dict "name" $secret "key" "token"))) }}{{ end }}
+            {{- end }}
+            {{- range $name, $source := $defaults }}
+            {{- if not (hasKey ($.Values.env | default dict) $name) }}
+            - {{ toJson (set $source "name" $name) }}
+            {{- end }}
             {{- end }}
             {{- range $name, $value := .Values.env }}
             - { name: {{ $name }}, value: {{ $value | quote }} }
@@ -90,35 +115,59 @@ spec:
             - { name: clients, containerPort: 7110 }
             - { name: nodes, containerPort: 7111 }
             - { name: admin, containerPort: 7112 }
+          # Replaying a large journal from a slow disk can take minutes.
+          startupProbe:
+            httpGet: { path: /livez, port: admin, scheme: {{ upper $derived.http }} }
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 900
+            terminationGracePeriodSeconds: 30
           # Liveness does not need a quorum: restarting a node does not help when its peers are down.
           livenessProbe:
-            httpGet: { path: /livez, port: admin, scheme: {{ include "skerry.http" . | upper }} }
+            httpGet: { path: /livez, port: admin, scheme: {{ upper $derived.http }} }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Local reads stay available without a quorum.
+            terminationGracePeriodSeconds: 30
+          # A pod becomes ready when the region can spare another one, and stays ready without a quorum, for local reads.
           readinessProbe:
-            httpGet: { path: '/readyz?mode=local', port: admin, scheme: {{ include "skerry.http" . | upper }} }
+            httpGet: { path: '/readyz?mode={{ ternary "local" "rolling" $derived.isImage02 }}', port: admin, scheme: {{ upper $derived.http }} }
             periodSeconds: 2
             timeoutSeconds: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
-            {{- if .Values.autoscaling.enabled }}
             - { name: pod, mountPath: /pod, readOnly: true }
-            {{- end }}
-            {{- if .Values.tls.secret }}
+            {{- if $derived.hasTls }}
             - { name: tls, mountPath: /tls, readOnly: true }
+            {{- end }}
+            {{- range $i, $name := .Values.secrets }}
+            - { name: secret-{{ $i }}, mountPath: /secrets/{{ $name }}, readOnly: true }
             {{- end }}
       volumes:
         - { name: tmp, emptyDir: {} }
-        {{- if .Values.autoscaling.enabled }}
         - { name: pod, configMap: { name: {{ .Release.Name }}-pod } }
+        {{- range $i, $name := .Values.secrets }}
+        - { name: secret-{{ $i }}, secret: { secretName: {{ $name | quote }}, defaultMode: 0440 } }
         {{- end }}
         {{- if .Values.tls.secret }}
         - name: tls
           secret: { secretName: {{ .Values.tls.secret }}, defaultMode: 0440 }
+        {{- else if $derived.issuer }}
+        - name: tls
+          projected:
+            defaultMode: 0440
+            sources:
+              {{- range $i := until $derived.podsMax }}
+              {{- $pod := printf "%s-%d" $.Release.Name $i }}
+              - secret:
+                  name: {{ $pod }}-tls
+                  items:
+                    - { key: ca.crt, path: {{ $pod }}-ca.pem }
+                    - { key: tls.crt, path: {{ $pod }}.pem }
+                    - { key: tls.key, path: {{ $pod }}-key.pem }
+              {{- end }}
         {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
-import { pipeline, Readable } from 'node:stream';
-import { createGunzip } from 'node:zlib';
 import { valueTypes, type HttpEntry, type HttpView } from '@skerry/protocol';
 import { CliError } from '../exit-code.ts';
+import { decompressed } from '../files/decompress.ts';
 import type { Stored } from '../files/records.ts';
 
 /** What a backup says of itself. */
@@ -57,7 +56,7 @@ const lineFeed = 10;
 const lineBytesMax = 64 * 1_024 * 1_024;
 
 /**
- * Reads a backup, packed with gzip or not, and compares the sums on the way: what comes before a wrong one has been handed out already,
+ * Reads a backup, compressed or not, and compares the sums on the way: what comes before a wrong one has been handed out already,
  * so whoever changes something by it reads it through before. Throws {@link CliError} with the lines that are damaged.
  */
 export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem, void, undefined> {
@@ -185,9 +184,9 @@ function storedOf(view: HttpView): Stored | null {
 /** With their ends. */
 async function* linesOf({ name, bytes: open }: BackupInput): AsyncGenerator<Buffer, void, undefined> {
   let rest: Buffer = Buffer.alloc(0);
-  for await (const chunk of unpacked(open())) {
+  for await (const chunk of decompressed(open())) {
     let from = 0;
-    const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+    const bytes = Buffer.concat([rest, chunk]);
     for (let end = bytes.indexOf(lineFeed); end >= 0; end = bytes.indexOf(lineFeed, from)) {
       yield bytes.subarray(from, end + 1);
       from = end + 1;
@@ -196,27 +195,4 @@ async function* linesOf({ name, bytes: open }: BackupInput): AsyncGenerator<Buff
     if (rest.length > lineBytesMax) throw new CliError(`${name} is not a Skerry backup`);
   }
   if (rest.length > 0) yield rest;
-}
-
-/** Reads `chunks` once, because a pipe cannot be read again. */
-async function* unpacked(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, undefined> {
-  const iterator = chunks[Symbol.asyncIterator]();
-  let first = Buffer.alloc(0);
-  async function* all(): AsyncGenerator<Buffer, void, undefined> {
-    yield first;
-    for await (const chunk of { [Symbol.asyncIterator]: () => iterator })
-      yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-  }
-  try {
-    while (first.length < 2) {
-      const next = await iterator.next();
-      if (next.done === true) break;
-      first = Buffer.concat([first, next.value]);
-    }
-    if (first[0] !== 0x1f || first[1] !== 0x8b) yield* all();
-    // An error of either stream ends the iteration of the last one.
-    else yield* pipeline(Readable.from(all()), createGunzip({ chunkSize: 1_024 * 1_024 }), () => {});
-  } finally {
-    await iterator.return?.();
-  }
 }

@@ -61,7 +61,7 @@ async function askedOf(statuses: readonly number[], voters: readonly string[][][
       Promise.resolve(['n1', 'n2'].map((node) => ({ node, clientUrl: '', adminUrl: `${origin}/${node}` }))),
   } as unknown as Database;
   try {
-    const session = { db, terminal: testTerminal({}), output: 'table' } as const;
+    const session = { db, terminal: testTerminal({}), output: 'table', home: null } as const;
     for await (const piece of backupPieces(session, { prefix: '' }, undefined))
       expect(Buffer.from(piece).toString()).toBe('x');
     return asked;

@@ -1,6 +1,6 @@
 import { request, urlUnder } from '@skerry/sockets';
 import { Command } from 'commander';
-import { onRun, parseCount, withConnection, type CliContext } from '../command.ts';
+import { onRun, parseCount, parseSize, withConnection, type CliContext } from '../command.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
 import { resolveSettings, type ConnectionFlags, type Settings } from '../settings.ts';
@@ -99,7 +99,7 @@ function setRoleCommand(context: CliContext): Command {
     .option(
       '--bytes-per-second <count>',
       'rate limit on key and value bytes read and written, per token and node (default: no limit)',
-      parseCount,
+      parseSize,
     );
   return onRun<RoleFlags>(context, command, async (flags, [name = '']) => {
     const settings = settingsOf(context, flags);

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { callOptions, parseCount, type DeadlineFlags, type Session } from '../command.ts';
+import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from '../command.ts';
 import type { ReadOptions, WriteOptions } from '../database.ts';
 import { CliError } from '../exit-code.ts';
 import type { ConnectionFlags } from '../settings.ts';
@@ -12,17 +12,34 @@ export interface LocalFlags {
   readonly consistent?: boolean;
 }
 
+export interface MessageFlags {
+  readonly message?: string;
+}
+
 export type ReadFlags = CallFlags & LocalFlags & { readonly views?: number };
-export type WriteFlags = CallFlags & LocalFlags & { readonly copies?: number };
+export type WriteFlags = CallFlags & LocalFlags & MessageFlags & { readonly copies?: number };
+
+export function withMessage(command: Command): Command {
+  return command.option('-m, --message <text>', 'record this note with the change in the history');
+}
+
+export function messageOption({ message }: MessageFlags): MessageFlags {
+  return message === undefined ? {} : { message };
+}
 
 export function withLocal(command: Command, description: string): Command {
-  return command
+  return withWaitRegions(command)
     .option('--local', `${description} (consistent=false)`)
     .addOption(new Option('--no-consistent', 'alias for --local').hideHelp());
 }
 
-export function isLocal({ local, consistent }: LocalFlags): boolean {
-  return local === true || consistent === false;
+export function isLocal({ local, consistent, waitRegions }: LocalFlags & Pick<DeadlineFlags, 'waitRegions'>): boolean {
+  const isGiven = local === true || consistent === false;
+  if (isGiven && waitRegions !== undefined)
+    throw new CliError(
+      '--wait-regions cannot be combined with --local; for a write, use skerry receipt wait --wait-regions',
+    );
+  return isGiven;
 }
 
 export function withReadFlags(command: Command): Command {
@@ -55,6 +72,7 @@ export function writeOptions(flags: WriteFlags, { terminal }: Session): WriteOpt
     ...callOptions(flags, terminal),
     consistent: !isLocal(flags),
     ...(flags.copies === undefined ? {} : { w: flags.copies }),
+    ...messageOption(flags),
   };
 }
 

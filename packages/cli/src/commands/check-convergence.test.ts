@@ -58,6 +58,12 @@ describe('check convergence', () => {
     expect([...nodes.values()].every(({ closed }) => closed)).toBe(true);
   });
 
+  test('does not pass while a region has a member that the first node has not heard of', async () => {
+    node('region-2-1').voters = ['region-2-1', 'region-2-2'];
+    const run = await check('--timeout', '1');
+    expect([run.code, run.errors()]).toEqual([1, 'not compared: region-2-2: its address is not known yet\n']);
+  });
+
   test('ends with 1 and prints what each node has where they differ, and nothing of what is equal', async () => {
     node('region-2-1').values.set('a', Buffer.from('2'));
     node('region-1-2').values.delete('b');

@@ -1,5 +1,13 @@
 import { Command, Option } from 'commander';
-import { collectList, onSession, parseCount, withConnection, type CliContext, type Session } from '../command.ts';
+import {
+  collectList,
+  onSession,
+  parseCount,
+  parseDuration,
+  withConnection,
+  type CliContext,
+  type Session,
+} from '../command.ts';
 import { checkConvergence, type DifferingKey, type Verdict } from '../convergence/check.ts';
 import { sameEntry } from '../convergence/entries.ts';
 import { CliError, exitCode } from '../exit-code.ts';
@@ -11,6 +19,7 @@ import { jsonOrWhyNot, shownOf, textOrWhyNot } from '../shown.ts';
 interface ConvergenceFlags extends ConnectionFlags {
   readonly region?: readonly string[];
   readonly allRegions?: boolean;
+  readonly prefix?: string;
   readonly timeout: number;
   readonly limit: number;
 }
@@ -22,7 +31,8 @@ export function convergenceCommand(context: CliContext): Command {
     )
     .addOption(new Option('--all-regions', 'compare the nodes of all regions (default)').conflicts('region'))
     .option('--region <names>', 'compare only these comma-separated regions', collectList)
-    .option('--timeout <ms>', 'milliseconds to wait for the nodes to converge', parseCount, 30_000)
+    .option('--prefix <prefix>', 'compare only the keys that start with this prefix')
+    .option('--timeout <ms>', 'milliseconds to wait for the nodes to converge', parseDuration, 30_000)
     .option('--limit <count>', 'maximum number of differing keys to print', parseCount, 20)
     .addHelpText(
       'after',
@@ -42,6 +52,7 @@ Example:
         connect: context.connect,
         signal: terminal.interrupted,
         regions: flags.region ?? null,
+        prefix: flags.prefix ?? '',
         timeoutMs: flags.timeout,
         limit: flags.limit,
         onProgress: (text) => {

@@ -1,7 +1,7 @@
 import { checkHistory, HistoryError, type HistoryVerdict } from '@skerry/checkers';
 import { Command } from 'commander';
 import { convergenceCommand } from './check-convergence.ts';
-import { onRun, parseCount, withOutput, type CliContext } from '../command.ts';
+import { onRun, parseDuration, withOutput, type CliContext } from '../command.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
 import { readTextFile } from '../files/text-file.ts';
 import { formatJson, visible } from '../output.ts';
@@ -22,7 +22,7 @@ export function checkCommand(context: CliContext): Command {
     .option(
       '--time <ms>',
       'time limit per history in milliseconds, after which the verdict is unknown',
-      parseCount,
+      parseDuration,
       60_000,
     )
     .option('--explain', 'draw a minimal counterexample for each violation')

@@ -99,8 +99,8 @@ test('an answer of another region than home is told on standard error, once, and
   const told: unknown[] = [];
   const code = await runCli(['kv', 'get', 'k', '--home', 'region-1', '--no-failover'], terminal, (_, __, options) => {
     told.push(options?.home, options?.failover);
-    options?.onAway?.('region-2', 'region-1');
-    options?.onAway?.('region-2', 'region-1');
+    options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
+    options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
     return Promise.resolve(db);
   });
   expect([code, terminal.printed(), told]).toEqual([0, 'v\n', ['region-1', false]]);

@@ -2,7 +2,15 @@ import { createReadStream } from 'node:fs';
 import { readText } from '@skerry/base';
 import { Command } from 'commander';
 import { printUpdate, printView } from '../answers.ts';
-import { onSession, parseCount, withConnection, withDeadline, type CliContext, type Session } from '../command.ts';
+import {
+  onSession,
+  parseCount,
+  parseSize,
+  withConnection,
+  withDeadline,
+  type CliContext,
+  type Session,
+} from '../command.ts';
 import { applyJson, type JsonObject } from '../documents/apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';
 import { CliError, exitCode } from '../exit-code.ts';
@@ -63,7 +71,7 @@ function setCommand(context: CliContext): Command {
     .argument('<key>')
     .argument('[json]', 'a JSON object, or - to read it from standard input')
     .option('--file <path>', 'read the JSON object from this file')
-    .option('--max-bytes <count>', 'size limit of the file or standard input', parseCount, inputBytesMaxDefault)
+    .option('--max-bytes <count>', 'size limit of the file or standard input', parseSize, inputBytesMaxDefault)
     .addHelpText(
       'after',
       `

@@ -5,7 +5,7 @@ import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { Spinner } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
 import { prefixHint } from '../slips.ts';
-import { isLocal, withWriteFlags, writeOptions, type WriteFlags } from './call-flags.ts';
+import { isLocal, withMessage, withWriteFlags, writeOptions, type WriteFlags } from './call-flags.ts';
 import { pages } from './kv-list.ts';
 
 interface DeleteFlags extends WriteFlags {
@@ -18,7 +18,7 @@ interface DeleteFlags extends WriteFlags {
 const pageLimit = 1_000;
 
 export function deleteCommand(context: CliContext): Command {
-  const command = withWriteFlags(withDeadline(withConnection(new Command('del'))))
+  const command = withMessage(withWriteFlags(withDeadline(withConnection(new Command('del')))))
     .description('delete a key and report whether it existed; a missing key is not an error')
     .argument('<key>')
     .option('--prefix', 'delete all keys with this prefix, of any type, after confirmation')

@@ -26,6 +26,7 @@ const pieceLength = 256 * 1_024;
 interface ExportFlags extends ConnectionFlags, DeadlineFlags, LocalFlags {
   readonly prefix: string;
   readonly overwrite?: boolean;
+  readonly sync?: boolean;
   readonly verbose?: boolean;
   readonly format?: 'folder' | 'jsonl';
 }
@@ -49,6 +50,7 @@ export function exportCommand(context: CliContext): Command {
       '',
     )
     .option('--overwrite', 'overwrite existing files')
+    .option('--sync', 'update the files that an earlier --sync wrote, and remove those of deleted keys')
     .option('-v, --verbose', 'list the skipped keys')
     .addHelpText(
       'after',
@@ -59,15 +61,20 @@ A directory export writes registers unchanged, counters and flags as a line of t
 those files creates registers. The export skips a key, and exits with code 4, if the key is not a valid relative path,
 if its path conflicts with another key, or if its file already exists with different content.
 
+--sync lists the files that it wrote in .skerry-sync, in the directory. It never removes any other file, or a file that
+was edited since, and replaces such a file only with --overwrite.
+
 Only the owner can read the exported files.
 
 Examples:
   skerry kv export keys.jsonl --format jsonl
   skerry kv export - --prefix app/ | gzip > app.jsonl.gz
-  skerry kv export ./copy --prefix etc/`,
+  skerry kv export ./copy --prefix etc/
+  skerry kv export ./conf --prefix app/ --sync`,
     );
   return onLongSession<ExportFlags>(context, command, (session, flags, [target = '']) => {
     const format = flags.format ?? (target === '-' ? 'jsonl' : 'folder');
+    if (format === 'jsonl' && flags.sync === true) throw new CliError('--sync applies only to a directory export');
     if (format === 'jsonl') return exportLines(session, flags, target);
     if (target === '-') throw new CliError('a directory cannot be written to standard output; use --format jsonl');
     return exportToFolder(session, flags, target);
@@ -77,8 +84,17 @@ Examples:
 async function exportToFolder(session: Session, flags: ExportFlags, target: string): Promise<ExitCode> {
   const { terminal, output } = session;
   const copy = new Copy('exported');
-  const folder = new ExportFolder(target, { overwrite: flags.overwrite === true, copy });
+  const syncPrefix = flags.sync === true ? flags.prefix : null;
+  const folder = new ExportFolder(target, { overwrite: flags.overwrite === true, syncPrefix, copy });
+  if (syncPrefix !== null) {
+    copy.removed = 0;
+    // Removal comes first, because a new key may need the path of a deleted one as a directory.
+    const wanted = await allPaths(session, flags);
+    if (wanted !== null) await folder.removeStale(wanted);
+    else copy.skip({ name: target, reason: 'no files were removed, because the node is behind and may lack keys' });
+  }
   await eachKey(session, flags, copy, (entry) => folder.write(entry.key.slice(flags.prefix.length), entry));
+  folder.finish();
   const code = copy.print(terminal, { output, verbose: flags.verbose === true });
   if (flags.format === undefined && /\.(jsonl|ndjson)$/.test(target))
     terminal.err(
@@ -90,6 +106,17 @@ async function exportToFolder(session: Session, flags: ExportFlags, target: stri
         'preserve types\n',
     );
   return code;
+}
+
+/** The keys without their prefix, or null if the listing may be incomplete. */
+async function allPaths({ db, terminal }: Session, flags: ExportFlags): Promise<ReadonlySet<string> | null> {
+  const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly: true, limit: 1_000 };
+  const paths = new Set<string>();
+  for await (const { entries, behind } of pages(db, flags.prefix, options)) {
+    if (behind === true) return null;
+    for (const { key } of entries) paths.add(key.slice(flags.prefix.length));
+  }
+  return paths;
 }
 
 async function exportLines(session: Session, flags: ExportFlags, target: string): Promise<ExitCode> {

@@ -4,17 +4,20 @@ import {
   callOptions,
   onLongSession,
   parseCount,
+  parseSize,
   withConnection,
   withDeadline,
+  withWaitRegions,
   type CliContext,
   type DeadlineFlags,
 } from '../command.ts';
-import { CliError } from '../exit-code.ts';
+import { CliError, exitCode } from '../exit-code.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
-import { importLines } from '../files/import-lines.ts';
+import { importFile } from '../files/import-file.ts';
 import { Copy } from '../files/report.ts';
 import { readProblem } from '../files/walk.ts';
 import type { ConnectionFlags } from '../settings.ts';
+import { isLocal } from './call-flags.ts';
 
 interface ImportFlags extends ConnectionFlags, DeadlineFlags {
   readonly prefix: string;
@@ -24,6 +27,7 @@ interface ImportFlags extends ConnectionFlags, DeadlineFlags {
   readonly concurrency?: number;
   readonly exclude?: readonly string[];
   readonly withHistory?: boolean;
+  readonly withLeased?: boolean;
   readonly verbose?: boolean;
 }
 
@@ -32,9 +36,9 @@ const filesMax = 32;
 const linesMax = 256;
 
 export function importCommand(context: CliContext): Command {
-  const command = withDeadline(withConnection(new Command('import')))
-    .description('import keys from a directory (one key per file) or from a JSON Lines export')
-    .argument('<source>', 'directory, file written by kv export --format jsonl, or - for standard input')
+  const command = withWaitRegions(withDeadline(withConnection(new Command('import'))))
+    .description('import keys from a directory (one key per file) or from an export of Skerry, Consul or etcd')
+    .argument('<source>', 'directory, export file, or - for standard input')
     .option('--prefix <prefix>', 'prepend this prefix to each key', '')
     .option(
       '--exclude <pattern>',
@@ -45,11 +49,12 @@ export function importCommand(context: CliContext): Command {
       '--with-history',
       'include .git, .hg and .svn directories, which contain old file contents and often credentials',
     )
+    .option('--with-leased', 'include keys with an etcd lease or a Consul session; they become permanent')
     .option('--bytes', 'include files that are not UTF-8 text')
-    .option('--max-bytes <count>', `skip files larger than this (default: ${maxBytesDefault})`, parseCount)
+    .option('--max-bytes <count>', `skip files larger than this (default: ${maxBytesDefault})`, parseSize)
     .option(
       '--concurrency <count>',
-      `number of concurrent writes (default: ${filesMax} for a directory, ${linesMax} for JSON Lines)`,
+      `number of concurrent writes (default: ${filesMax} for a directory, ${linesMax} for a file)`,
       parseCount,
     )
     .option('--local', 'write without a quorum (consistent=false)')
@@ -57,6 +62,9 @@ export function importCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
+A file may be the output of skerry kv export --format jsonl, consul kv export, or etcdctl get -w json. It may be
+compressed with gzip, xz, zstd or bzip2. The format is detected from the content.
+
 A directory import skips files that are too large, unreadable or not UTF-8, counts them by reason, and exits with
 code 4. Special files, and files larger than an explicit --max-bytes, are also counted but leave the exit code at 0.
 Symbolic links are followed if they stay inside the directory. A mounted ConfigMap is imported under its key names.
@@ -66,12 +74,13 @@ To load a file written by skerry backup save, use skerry backup restore.
 Examples:
   skerry kv import /etc --prefix etc/ --exclude '*.bak' --exclude /ssl/
   skerry kv import keys.jsonl
-  gunzip -c app.jsonl.gz | skerry kv import -`,
+  consul kv export | skerry kv import -
+  etcdctl get --prefix '' -w json | skerry kv import -`,
     );
   return onLongSession<ImportFlags>(context, command, async ({ db, terminal, output }, flags, [source = '']) => {
     const copy = new Copy('imported');
     const parts = { db, terminal, copy };
-    const call = { ...callOptions(flags, terminal), consistent: flags.local !== true };
+    const call = { ...callOptions(flags, terminal), consistent: !isLocal(flags) };
     const { prefix, maxBytes, concurrency } = flags;
     const kind = source === '-' ? null : statOf(source);
     if (kind === null || !kind.isDirectory()) {
@@ -80,8 +89,10 @@ Examples:
       const input = (signal: AbortSignal): AsyncIterable<Uint8Array> =>
         kind === null ? terminal.input(signal) : createReadStream(source, { highWaterMark: 1_024 * 1_024, signal });
       const totalBytes = kind?.isFile() === true ? kind.size : null;
-      await importLines(input, parts, { call, prefix, concurrency: concurrency ?? linesMax, totalBytes });
+      const withLeased = flags.withLeased === true;
+      await importFile(input, parts, { call, prefix, concurrency: concurrency ?? linesMax, totalBytes, withLeased });
     } else {
+      if (flags.withLeased === true) throw new CliError('--with-leased applies only to exports of Consul or etcd');
       await importFolder(source, parts, {
         call,
         prefix,
@@ -92,6 +103,9 @@ Examples:
         withHistory: flags.withHistory === true,
       });
     }
+    // An import skips values that it finds unchanged, although an earlier run may not have replicated them.
+    if (flags.waitRegions !== undefined && !(await db.replicated(callOptions(flags, terminal))).valid)
+      throw new CliError('timeout: the keys are imported, but too few regions have confirmed them', exitCode.timeout);
     return copy.print(terminal, { output, verbose: flags.verbose === true });
   });
 }

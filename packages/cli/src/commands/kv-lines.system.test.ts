@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -138,6 +139,16 @@ describe('an export in lines', () => {
       'skerry: nothing to import: the input is empty. Check that the export succeeded\n',
     );
     expect(other.errors()).toMatch(/^skerry: line 2: .*\. Imported 1 key before the error\n$/);
+  });
+});
+
+describe.each(['xz', 'zstd', 'bzip2'])('an export compressed with %s', (program) => {
+  const packed = spawnSync(program, { input: '[{"key":"port","flags":0,"value":"ODA4MA=="}]' });
+  test.skipIf(packed.status !== 0)('is imported unless it is truncated (skipped without the program)', async () => {
+    const db = new MemoryDatabase();
+    const cut = await kv(db, ['import', '-'], packed.stdout.subarray(0, -3));
+    expect([cut.code, cut.errors()]).toEqual([1, expect.stringContaining(`the ${program} data is truncated`)]);
+    expect([(await kv(db, ['import', '-'], packed.stdout)).code, String(db.values.get('port'))]).toEqual([0, '8080']);
   });
 });
 

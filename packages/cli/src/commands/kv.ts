@@ -1,21 +1,35 @@
 import { Command } from 'commander';
 import { printSwap, printValue, printWrite } from '../answers.ts';
-import { callOptions, onSession, withConnection, withDeadline, type CliContext } from '../command.ts';
+import {
+  callOptions,
+  onSession,
+  parseCount,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type CliContext,
+} from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
+import { reportIfHomeIsDown } from '../history/home.ts';
 import {
   bytesOf,
+  messageOption,
   readOptions,
+  withMessage,
   withReadFlags,
   withWriteFlags,
   writeOptions,
   type CallFlags,
+  type MessageFlags,
   type ReadFlags,
   type WriteFlags,
 } from './call-flags.ts';
 import { deleteCommand } from './kv-delete.ts';
 import { exportCommand } from './kv-export.ts';
+import { diffCommand, historyCommand } from './kv-history.ts';
 import { importCommand } from './kv-import.ts';
 import { listCommand } from './kv-list.ts';
+import { purgeCommand, rollbackCommand } from './kv-rollback.ts';
 import { watchCommand } from './kv-watch.ts';
 
 export function kvCommand(context: CliContext): Command {
@@ -30,7 +44,8 @@ Examples:
   skerry kv get app/mode
   skerry kv swap app/mode slow fast       set to slow if it is fast
   skerry kv set --local app/mode offline  works without a quorum
-  skerry kv ls app/`,
+  skerry kv ls app/
+  skerry kv history app/mode`,
   );
   const commands = [
     getCommand,
@@ -39,6 +54,10 @@ Examples:
     deleteCommand,
     listCommand,
     watchCommand,
+    historyCommand,
+    diffCommand,
+    rollbackCommand,
+    purgeCommand,
     importCommand,
     exportCommand,
   ];
@@ -51,6 +70,7 @@ function getCommand(context: CliContext): Command {
     .description('print the value of a key; exit code 2 if the key does not exist')
     .argument('<key>')
     .option('-v, --versions', 'also print the version, on a separate line')
+    .option('--revision <number>', 'print the value that the key had at this revision; see kv history', parseCount)
     .option('--bytes', 'print the raw bytes of the value, without adding a newline')
     .addHelpText(
       'after',
@@ -59,11 +79,13 @@ Examples:
   skerry kv get app/mode
   skerry kv get app/key.pem --bytes > key.pem`,
     );
-  return onSession<ReadFlags & { bytes?: boolean; versions?: boolean }>(
+  return onSession<ReadFlags & { bytes?: boolean; versions?: boolean; revision?: number }>(
     context,
     command,
     async (session, flags, [key = '']) => {
-      const result = await session.db.get(key, readOptions(flags, session));
+      if (flags.revision !== undefined) reportIfHomeIsDown(session);
+      const at = flags.revision === undefined ? {} : { revision: flags.revision };
+      const result = await session.db.get(key, { ...readOptions(flags, session), ...at });
       const code = printValue(session, result, flags.bytes === true);
       if (flags.versions === true && session.output !== 'json' && code === exitCode.valid)
         session.terminal.out(`version ${result.version}\n`);
@@ -73,7 +95,7 @@ Examples:
 }
 
 function setCommand(context: CliContext): Command {
-  const command = withWriteFlags(withDeadline(withConnection(new Command('set'))))
+  const command = withMessage(withWriteFlags(withDeadline(withConnection(new Command('set')))))
     .description('set a key to a value')
     .argument('<key>')
     .argument('<value>', 'the value, or - to read it from standard input')
@@ -83,6 +105,7 @@ function setCommand(context: CliContext): Command {
 Put -- before a value that begins with a dash. Standard input is stored unchanged, including the newline that echo adds.
 
 Examples:
+  skerry kv set app/mode slow -m "incident 4711"
   skerry kv set app/flags -- -v
   printf fast | skerry kv set app/mode -`,
     );
@@ -92,7 +115,7 @@ Examples:
 }
 
 function swapCommand(context: CliContext): Command {
-  const command = withDeadline(withConnection(new Command('swap')))
+  const command = withMessage(withWaitRegions(withDeadline(withConnection(new Command('swap')))))
     .description('compare and swap: set a key only if it has the expected value; exit code 2 if it does not')
     .argument('<key>')
     .argument(
@@ -112,7 +135,7 @@ Examples:
   skerry kv swap color green --delete
   echo green | skerry kv swap color blue -    the expected value includes the newline`,
     );
-  return onSession<CallFlags & { if?: string; absent?: boolean; delete?: boolean }>(
+  return onSession<CallFlags & MessageFlags & { if?: string; absent?: boolean; delete?: boolean }>(
     context,
     command,
     async (session, flags, [key = '', ...given]) => {
@@ -134,7 +157,11 @@ Examples:
       );
       const newValue = flags.delete === true ? null : first;
       const oldValue = flags.absent === true ? null : flags.delete === true ? first : second;
-      const result = await session.db.swap(key, { newValue, oldValue }, callOptions(flags, session.terminal));
+      const result = await session.db.swap(
+        key,
+        { newValue, oldValue },
+        { ...callOptions(flags, session.terminal), ...messageOption(flags) },
+      );
       return printSwap(session, result, oldValue);
     },
   );

@@ -32,7 +32,11 @@ test('runs the command with the token while the lock is held, and lets go of it'
   const file = join(folder, 'token');
   expect((await skerry(db, ['backup', '--ttl', '2000', ...node(write, file)])).code).toBe(0);
   expect(readFileSync(file, 'utf8')).toBe('17');
-  expect(db.calls.find(([name]) => name === 'lock')).toEqual(['lock', 'backup', { wait: true, ttlMs: 2_000 }]);
+  expect(db.calls.find(([name]) => name === 'lock')).toMatchObject([
+    'lock',
+    'backup',
+    { scope: 'region', wait: true, ttlMs: 2_000 },
+  ]);
   expect(db.locks.size).toBe(0);
   expect(db.closed).toBe(true);
 });

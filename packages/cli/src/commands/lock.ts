@@ -1,8 +1,9 @@
+import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Hold } from '@skerry/recipes';
+import type { Hold, Waiting } from '@skerry/recipes';
 import { Command } from 'commander';
-import { onSession, parseCount, withConnection, type CliContext, type Session } from '../command.ts';
-import { exitCode } from '../exit-code.ts';
+import { onSessionUntilTimeout, parseDuration, withConnection, type CliContext, type Session } from '../command.ts';
+import { CliError, exitCode } from '../exit-code.ts';
 import { runLockedCommand } from '../lock/locked-command.ts';
 import { visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
@@ -12,6 +13,7 @@ const tokenName = 'SKERRY_LOCK_TOKEN';
 const graceMs = 5_000;
 
 interface LockFlags extends ConnectionFlags {
+  readonly global?: true;
   readonly wait: boolean;
   readonly timeout?: number;
   readonly ttl: number;
@@ -21,31 +23,42 @@ export function lockCommand(context: CliContext): Command {
   const command = withConnection(new Command('lock'))
     .argument('<name>', 'lock name')
     .argument('<command...>', 'command to run and its arguments, after --')
+    .option('--global', 'exclude holders in all regions; needs a majority of the voting regions')
     .option('--no-wait', 'exit immediately with code 2 if the lock is held')
-    .option('--timeout <ms>', 'exit with code 3 if the lock is not acquired within this many milliseconds', parseCount)
-    .option('--ttl <ms>', 'lease TTL: how long the lock stays held after its holder disappears', parseCount, 10_000)
+    .option(
+      '--timeout <ms>',
+      'exit with code 3 if the lock is not acquired within this many milliseconds',
+      parseDuration,
+    )
+    .option('--ttl <ms>', 'lease TTL: how long the lock stays held after its holder disappears', parseDuration, 10_000)
     .addHelpText(
       'after',
       `
-The lock provides mutual exclusion only within one region. Clients in different regions can hold the same lock at the
-same time, so run every contender with the same --home region. Lock requests never fail over to another region.
+With --global, the lock has one holder across all regions, and stays available while a minority of them is down. Its
+--ttl can be at most timing.globalLockTtlMsMax (default 15000).
+
+Without --global, the lock provides mutual exclusion only within one region, and waits while that region is down. Run
+every contender with the same --home region. A global and a regional lock with the same name do not exclude each other.
 
 The command receives a fencing token in SKERRY_LOCK_TOKEN. Each later holder's token is greater, compared as a string.
 Pass the token to the protected resource, and have the resource reject lower tokens.
 
 On SIGHUP, SIGINT, SIGQUIT or SIGTERM, skerry sends SIGTERM to all of the command's processes, and SIGKILL 5 seconds
-later. It releases the lock once they have all exited. If the region stops responding, skerry also stops the command,
+later. It releases the lock once they have all exited. If the lock cannot be renewed, skerry also stops the command,
 before the lease expires and another client can acquire the lock.
 
 The exit code is that of the command: 128 plus the signal number if a signal killed it, or 126 or 127 if it could not be
 run. The exit code is 1 if the lock was lost while the command was running.
 
-Example:
-  skerry lock backup --no-wait -- tar czf /var/backups/etc.tgz /etc`,
+Examples:
+  skerry lock backup --no-wait -- tar czf /var/backups/etc.tgz /etc
+  skerry lock --global migrate -- ./migrate.sh`,
     );
-  return onSession<LockFlags>(context, command, async (session, flags, [name = '', ...words]) => {
+  return onSessionUntilTimeout<LockFlags>(context, command, async (session, flags, [name = '', ...words]) => {
     const { terminal } = session;
     terminal.heedAllSignals();
+    if (flags.global !== true && session.home === null) await warnIfSeveralRegions(session, flags);
+    if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
     const hold = await take(session, name, flags);
     if (typeof hold === 'number') return hold;
     // The region has not answered for long: the next holder may come soon, and the command needs some time to end.
@@ -66,29 +79,77 @@ Example:
     clearInterval(timer);
     const isFreed = await release(hold, flags.ttl);
     if (isFreed && !endangered.signal.aborted) return code;
-    const why = isFreed ? 'the region did not respond, and the lock may have been lost' : 'the lock was lost';
+    const silent = flags.global === true ? 'a majority of the regions' : 'the region';
+    const why = isFreed ? `${silent} did not respond, and the lock may have been lost` : 'the lock was lost';
     terminal.err(`skerry: ${why} before the command finished\n`);
     return exitCode.failure;
   });
 }
 
-/** The exit code if it cannot be had. */
+/** Returns no regions if the node does not respond. The wait for the lock then reports that. */
+function regionsOf({ db, terminal }: Session, timeoutMs: number): ReturnType<Session['db']['regions']> {
+  return db.regions({ signal: terminal.interrupted, timeoutMs }).catch(() => []);
+}
+
+/** A global lock does not use the home region, so nothing else would reveal a wrong name. An evicted home is fine. */
+async function requireKnownHome(session: Session, flags: LockFlags): Promise<void> {
+  const home = session.db.home();
+  if (session.db.region() === home) return;
+  const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 10_000));
+  const known: readonly string[] = regions.map(({ region }) => region);
+  if (known.length > 0 && !known.includes(home))
+    throw new CliError(`no region named ${home} is known (known regions: ${known.join(', ')})`, exitCode.refused);
+}
+
+async function warnIfSeveralRegions(session: Session, flags: LockFlags): Promise<void> {
+  const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 1_000));
+  if (regions.every(({ state }) => state === 'self' || state === 'evicted')) return;
+  session.terminal.err(
+    `Warning: this lock excludes only clients of ${session.db.home()}, so the command can run in another region at the same time. ` +
+      'Use --global, or give every contender the same --home.\n',
+  );
+}
+
+function describe(waiting: Waiting, name: string): string {
+  if (waiting.reason === 'held') return visible(`${waiting.holder ?? 'another client'} holds the lock ${name}`);
+  if (waiting.reason === 'ttlTooShort')
+    return visible(
+      `the votes for the lock ${name} expire before a majority has confirmed them; raise --ttl (${waiting.ttlMs} ms)`,
+    );
+  const { regions } = waiting;
+  return visible(
+    `the lock ${name} needs ${regions.join(' or ')}, which ${regions.length === 1 ? 'is' : 'are'} unavailable`,
+  );
+}
+
+/** Returns the exit code if the lock cannot be acquired. */
 async function take(
   { db, terminal }: Session,
   name: string,
-  { wait, timeout, ttl }: LockFlags,
+  { global, wait, timeout, ttl }: LockFlags,
 ): Promise<Hold | number> {
-  const deadline = timeout === undefined ? null : AbortSignal.timeout(timeout);
-  const signal = deadline === null ? terminal.interrupted : AbortSignal.any([terminal.interrupted, deadline]);
+  const deadline = new AbortController();
+  const timer = timeout === undefined ? undefined : setTimeout(() => deadline.abort(), Math.min(timeout, 2 ** 31 - 1));
+  const signal = AbortSignal.any([terminal.interrupted, deadline.signal]);
+  let obstacle = describe({ reason: 'held', holder: null }, name);
+  const onWait = (waiting: Waiting): void => {
+    if (waiting.reason === 'held') obstacle = describe(waiting, name);
+    if (wait || waiting.reason !== 'held') terminal.err(`waiting: ${describe(waiting, name)}\n`);
+    if (!wait && waiting.reason === 'ttlTooShort') deadline.abort();
+  };
+  const scope = global === true ? 'global' : 'region';
+  const holder = `${hostname()} (pid ${process.pid})`;
   try {
-    const hold = await db.lock(name, { wait, ttlMs: ttl, signal });
+    const hold = await db.lock(name, { scope, holder, wait, ttlMs: ttl, signal, onWait });
     if (hold !== null) return hold;
-    terminal.err(`refused: another client holds the lock ${visible(name)}\n`);
+    terminal.err(`refused: ${obstacle}\n`);
     return exitCode.refused;
   } catch (error) {
-    if (deadline?.aborted !== true || terminal.interrupted.aborted) throw error;
+    if (!deadline.signal.aborted || terminal.interrupted.aborted) throw error;
     terminal.err(`timeout: could not acquire the lock ${visible(name)}\n`);
     return exitCode.timeout;
+  } finally {
+    clearTimeout(timer);
   }
 }
 

@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { nodeId, regionId } from '@skerry/base';
 import type { RegionStatus } from '@skerry/protocol';
 import { afterEach, describe, expect, test } from 'vitest';
+import { exitCode } from '../exit-code.ts';
 import { runCli } from '../program.ts';
 import { MemoryDatabase, type Script } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
@@ -10,8 +11,9 @@ import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
 async function skerry(
   args: readonly string[],
   script: Script = {},
+  reply: string | null = null,
 ): Promise<TestTerminal & { code: number; db: MemoryDatabase }> {
-  const terminal = testTerminal();
+  const terminal = { ...testTerminal(), ask: () => Promise.resolve(reply) };
   const db = new MemoryDatabase(script);
   const code = await runCli(['region', ...args], terminal, db.connect);
   return Object.assign(terminal, { code, db });
@@ -23,10 +25,12 @@ afterEach(() => {
 });
 
 /** The administration port of a node that sees the regions like this. */
-async function admin(regions: readonly RegionStatus[], node = 'n1'): Promise<string> {
+async function admin(regions: readonly RegionStatus[], node = 'n1', more: object = {}): Promise<string> {
   const server = createServer(({ url, headers }, response) => {
-    const status = { cluster: 'c', region: 'region-2', node, adminUrl: `http://${headers.host}`, regions };
+    const status = { cluster: 'c', region: 'region-2', node, adminUrl: `http://${headers.host}`, regions, ...more };
     if (url === '/status') response.end(JSON.stringify(status));
+    else if (url?.endsWith('/leased-keys') === true)
+      response.end(JSON.stringify({ count: 1, keys: ['skerry/lock/job'], complete: true }));
     else response.writeHead(404).end();
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -56,12 +60,14 @@ describe('region ls', () => {
       // More is applied than its last heartbeat told of.
       { partition: 1, head: 3, applied: 5, lagMs: 30, unacknowledged: 1 },
     ];
+    const voters = [1, 2, 3].map((number) => ({ region: regionId(`region-${number}`), counts: number !== 2 }));
     const run = await skerry(['ls'], {
+      voters: { version: 2, voters, pending: null },
       regions: [
         region('region-1', 'self', { nodes: nodes('', '') }),
-        region('region-2', 'up', { partitions: twoPartitions }),
+        region('region-2', 'up', { partitions: twoPartitions, unconfirmed: { writes: 6, oldestMs: 2_500 } }),
         region('region-3', 'down', { clockOffsetMs: null }),
-        region('region-4', 'evicted', { clockOffsetMs: -1_500 }),
+        region('region-4', 'evicted', { clockOffsetMs: -1_500, unconfirmed: { writes: null, oldestMs: null } }),
         region('region-5', 'down', {
           partitions: [{ partition: 0, head: 7, applied: 7, lagMs: 0, unacknowledged: 4 }],
         }),
@@ -70,12 +76,12 @@ describe('region ls', () => {
     expect(run.code).toBe(0);
     expect(run.printed()).toBe(
       [
-        'REGION    STATE    NODES  BEHIND     LAG  UNCONFIRMED    CLOCK',
-        'region-1  self         2       -       -            -        -',
-        'region-2  up           0       2  1.250s            5  +0.012s',
-        'region-3  down         0       2  1.250s            4        -',
-        'region-4  evicted      0       2  1.250s            4  -1.500s',
-        'region-5  down         0       ?       ?            4  +0.012s',
+        'REGION    STATE    NODES  BEHIND     LAG  UNCONFIRMED  OLDEST    CLOCK  VOTER',
+        'region-1  self         2       -       -            -       -        -  yes',
+        'region-2  up           0       2  1.250s            6  2.500s  +0.012s  catching up',
+        'region-3  down         0       2  1.250s            4       ?        ?  yes',
+        'region-4  evicted      0       2  1.250s            ?       ?  -1.500s  no',
+        'region-5  down         0       ?       ?            4       ?  +0.012s  no',
         '',
       ].join('\n'),
     );
@@ -94,12 +100,12 @@ describe('region ls', () => {
     expect(run.code).toBe(2);
     const lines = run.printed().trimEnd().split('\n');
     expect(lines.map((line) => line.replaceAll(/ +/g, ' '))).toEqual([
-      'FROM REGION STATE NODES BEHIND LAG UNCONFIRMED CLOCK',
-      'region-1 region-2 up 2 2 1.250s 4 +0.012s',
-      'region-1 region-3 down 1 2 1.250s 4 +0.012s',
-      'region-1 region-4 evicted 1 2 1.250s 4 +0.012s',
-      'region-2 region-1 up 0 2 1.250s 4 +0.003s',
-      'region-3 - n1: unreachable (fetch failed) - - - - -',
+      'FROM REGION STATE NODES BEHIND LAG UNCONFIRMED OLDEST CLOCK VOTER',
+      'region-1 region-2 up 2 2 1.250s 4 ? +0.012s ?',
+      'region-1 region-3 down 1 2 1.250s 4 ? +0.012s ?',
+      'region-1 region-4 evicted 1 2 1.250s 4 ? +0.012s ?',
+      'region-2 region-1 up 0 2 1.250s 4 ? +0.003s ?',
+      'region-3 - n1: unreachable (fetch failed) - - - - - - -',
     ]);
   });
 
@@ -136,13 +142,77 @@ describe('region add and evict', () => {
     expect(run.db.calls.at(-1)?.slice(0, call.length)).toEqual(call);
   });
 
+  test('add needs --peer with direct links, but not over NATS', async () => {
+    const add = async (link: string) =>
+      skerry(['add', 'region-4'], {
+        regions: [region('region-2', 'self', { nodes: nodes(await admin([], 'n1', { link })) })],
+      });
+    const [direct, nats] = [await add('direct'), await add('nats')];
+    expect([direct.code, direct.errors()]).toEqual([1, expect.stringContaining('--peer ws://host:port')]);
+    expect(direct.db.calls.map(([name]) => name)).not.toContain('addRegion');
+    expect([nats.code, nats.db.calls.at(-1)?.slice(0, 3)]).toEqual([0, ['addRegion', 'region-4', []]]);
+  });
+
   test.each([
-    [['add', 'region-4'], "required option '--peer <urls>' not specified"],
     [['evict', 'a/b'], 'a/b is not a valid region name'],
     [['evict'], "missing required argument 'region'"],
   ])('%j is refused', async (args, message) => {
     const run = await skerry(args);
     expect(run.code).toBe(1);
     expect(run.errors()).toContain(message);
+  });
+});
+
+describe('region evict', () => {
+  const cluster = async (state: RegionStatus['state']): Promise<Script> => ({
+    regions: [region('region-2', 'self', { nodes: nodes(await admin([])) }), region('region-3', state)],
+  });
+  const isEvicted = ({ db }: { db: MemoryDatabase }): boolean => db.calls.some(([name]) => name === 'evictRegion');
+
+  test('shows what is lost and freed, and does not ask about a region that is down', async () => {
+    const run = await skerry(['evict', 'region-3'], await cluster('down'), 'no');
+    expect([run.code, run.printed(), isEvicted(run)]).toEqual([0, 'done\n', true]);
+    expect(run.errors()).toContain('have not arrived here: 2 known');
+    expect(run.errors()).toContain('which are deleted: 1 (skerry/lock/job)');
+  });
+
+  test.each([
+    [[], 'n', 2, false],
+    [[], 'y', 0, true],
+    [['--yes'], 'n', 0, true],
+    [[], null, 0, true],
+    [['--dry-run'], 'y', 0, false],
+  ])('of a reachable region with %j and the reply %j exits with %i', async (...[flags, reply, code, evicted]) => {
+    const run = await skerry(['evict', 'region-3', ...flags], await cluster('up'), reply);
+    expect([run.code, isEvicted(run)]).toEqual([code, evicted]);
+  });
+});
+
+describe('region wait', () => {
+  const wait = async (seen: readonly RegionStatus[], more: object = {}): ReturnType<typeof skerry> => {
+    const regions = [region('region-2', 'self', { nodes: nodes(await admin(seen, 'n1', more)) })];
+    return skerry(['wait', '--timeout', '700'], { regions });
+  };
+
+  test('returns when everything is up, without an evicted region', async () => {
+    const run = await wait([region('gone', 'evicted')], { links: [{ region: 'gone', up: false }] });
+    expect([run.code, run.printed()]).toEqual([0, 'done\n']);
+  });
+
+  test('keeps trying while no node listens', async () => {
+    const db = new MemoryDatabase({ regions: [] });
+    let attempts = 0;
+    const refused = Object.assign(new Error('refused'), { code: 'NO_ENDPOINT' });
+    const connect: typeof db.connect = (...args) => (++attempts < 3 ? Promise.reject(refused) : db.connect(...args));
+    expect([await runCli(['region', 'wait'], testTerminal(), connect), attempts]).toEqual([0, 3]);
+  });
+
+  test('times out and names what is not up', async () => {
+    const run = await wait([region('region-2', 'self', { synchronized: false }), region('region-3', 'down')], {
+      partitions: [{ partition: 0, quorum: false, voters: ['n1', 'n2'] }],
+    });
+    expect(run.code).toBe(exitCode.timeout);
+    for (const problem of ['has no leader', 'not connected to n2', 'the link to region-3 is down', 'not synchronized'])
+      expect(run.errors()).toContain(problem);
   });
 });

@@ -8,6 +8,8 @@ import type { ConnectionFlags } from '../settings.ts';
 
 interface Described extends NodeStatus {
   readonly exposed?: string | null;
+  readonly notReady?: string | null;
+  readonly notSynchronized?: string | null;
   /** Of the region. */
   readonly warnings?: readonly { readonly what: string; readonly todo: string }[];
 }
@@ -50,6 +52,9 @@ export function statusCommand(context: CliContext): Command {
       if ('exposed' in reply && typeof reply.exposed === 'string')
         terminal.err(`Warning: ${member.node}: ${visible(reply.exposed)}\n`);
     }
+    const reasons = replies.flatMap(({ reply }) => ('problem' in reply ? [] : [reply.notReady, reply.notSynchronized]));
+    for (const reason of new Set(reasons))
+      if (typeof reason === 'string') terminal.err(`Warning: ${visible(reason)}\n`);
     const warnings = replies.flatMap(({ reply }) => ('problem' in reply ? [] : (reply.warnings ?? [])));
     for (const warning of new Set(warnings.map(({ what, todo }) => `${what} ${todo}`)))
       terminal.err(`Warning: ${visible(warning)}\n`);

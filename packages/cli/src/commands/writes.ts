@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { printReceipt, printWrite } from '../answers.ts';
-import { callOptions, onSession, withConnection, withDeadline, type CliContext } from '../command.ts';
+import { callOptions, onSession, withConnection, withDeadline, withWaitRegions, type CliContext } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { CallFlags } from './call-flags.ts';
 
@@ -22,7 +22,7 @@ Example:
   const show = withDeadline(withConnection(new Command('show')))
     .description('print the current state of a quorum-less write')
     .argument('<receipt>');
-  const wait = withDeadline(withConnection(new Command('wait')))
+  const wait = withWaitRegions(withDeadline(withConnection(new Command('wait'))))
     .description('wait until a quorum-less write leaves the accepted state, and print its state')
     .argument('<receipt>');
   for (const [command, waitUntilKnown] of [

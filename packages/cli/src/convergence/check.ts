@@ -16,6 +16,8 @@ export interface CheckOptions {
   readonly signal: AbortSignal;
   /** null: all. */
   readonly regions: readonly string[] | null;
+  /** Only keys that start with it are compared. */
+  readonly prefix: string;
   readonly timeoutMs: number;
   /** Differing keys to tell in full. */
   readonly limit: number;
@@ -143,7 +145,9 @@ class Round {
   async compare(): Promise<{ readonly keyCount: number; readonly differing: Set<string> }> {
     for (;;) {
       const differing = new Set<string>();
-      const readers = new Map([...this.#dbs].map(([node, db]) => [node, new EntryReader(db, this.#options.signal)]));
+      const readers = new Map(
+        [...this.#dbs].map(([node, db]) => [node, new EntryReader(db, this.#options.signal, this.#options.prefix)]),
+      );
       // Each reader's first page shows which node is in trouble; later trouble is that of a whole comparison.
       await this.#ofEach((_db, node) => readers.get(node)?.fill() ?? Promise.resolve());
       const alive = [...readers].filter(([node]) => this.#dbs.has(node));

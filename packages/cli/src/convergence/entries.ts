@@ -14,6 +14,7 @@ export const callTimeoutMs = 5_000;
 export class EntryReader {
   readonly #db: Database;
   readonly #signal: AbortSignal;
+  readonly #prefix: string;
   #page: readonly Entry[] = [];
   #at = 0;
   #ahead: Promise<ListPage> | null = null;
@@ -21,7 +22,8 @@ export class EntryReader {
   /** Why {@link fill} failed, if it did. */
   failure: unknown = null;
 
-  constructor(db: Database, signal: AbortSignal) {
+  constructor(db: Database, signal: AbortSignal, prefix = '') {
+    this.#prefix = prefix;
     this.#db = db;
     this.#signal = signal;
     this.#askAhead();
@@ -71,7 +73,7 @@ export class EntryReader {
       consistent: false,
       keysOnly: false,
     };
-    this.#ahead = this.#db.list('', { ...call, after: this.#after, limit: pageLimit });
+    this.#ahead = this.#db.list(this.#prefix, { ...call, after: this.#after, limit: pageLimit });
     // Awaited in `fill`, unless another node fails before.
     this.#ahead.catch(() => {});
   }

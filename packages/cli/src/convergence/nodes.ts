@@ -55,6 +55,8 @@ export class NodeConnections {
   ): Promise<{ readonly dbs: ReadonlyMap<NodeAddresses, Database>; readonly missing: readonly Missing[] }> {
     const dbs = new Map<NodeAddresses, Database>();
     const missing: Missing[] = [];
+    const unlisted = new Map<string, Missing>();
+    const listed = new Set(nodes.map(nameOf));
     await Promise.all(
       nodes.map(async (node) => {
         try {
@@ -62,7 +64,14 @@ export class NodeConnections {
             this.#open.get(nameOf(node)) ??
             (await this.#connect([node.clientUrl], this.#signal, { node: { ...node, via: this.#via } }));
           this.#open.set(nameOf(node), db);
+          // The list may be incomplete after a start or a change of members, so each node is asked for its region's members.
+          const { partitions } = await db.status({ timeoutMs: callTimeoutMs, signal: this.#signal });
+          for (const member of partitions.flatMap(({ voters, learners }) => [...voters, ...learners])) {
+            const other = { region: node.region, node: member, problem: 'its address is not known yet' };
+            if (!listed.has(nameOf(other))) unlisted.set(nameOf(other), other);
+          }
         } catch (error) {
+          await this.drop(node);
           missing.push(missingNode(node, error, this.#signal));
         }
       }),
@@ -72,7 +81,7 @@ export class NodeConnections {
       const db = this.#open.get(nameOf(node));
       if (db !== undefined) dbs.set(node, db);
     }
-    return { dbs, missing };
+    return { dbs, missing: [...missing, ...unlisted.values()] };
   }
 
   /** It failed: the next time it is dialled again. */
@@ -88,7 +97,7 @@ export class NodeConnections {
   }
 }
 
-function nameOf({ region, node }: NodeAddresses): string {
+function nameOf({ region, node }: Pick<NodeAddresses, 'region' | 'node'>): string {
   return `${region}/${node}`;
 }
 

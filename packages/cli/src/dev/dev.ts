@@ -19,7 +19,6 @@ import {
   peerUrl,
   natsPort,
   readyReport,
-  roomIn,
   type DevNode,
   type DevOptions,
   type DevRegion,
@@ -214,7 +213,6 @@ function devState(
         ...supervisor.state(node.name),
         ...(node.isAdded === true ? { added: true } : {}),
       })),
-      room: roomIn(region, options).map((node) => ({ client: clientUrl(node), admin: adminUrl(node) })),
     })),
   };
 }

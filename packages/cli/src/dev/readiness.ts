@@ -79,9 +79,9 @@ export function logTail(file: string): string {
 export async function isReadyByStatus(node: DevNode, linkCount: number, credentials: Credentials): Promise<boolean> {
   try {
     const response = await request(`${adminUrl(node)}/status`, { ...credentials, signal: AbortSignal.timeout(2_000) });
-    const { partitions, links } = (await response.json()) as NodeAnswer;
+    const { partitions, links, synchronized } = (await response.json()) as NodeAnswer;
     const isLed = partitions.length > 0 && partitions.every(({ leader, quorum }) => leader !== null && quorum);
-    return isLed && links.filter(({ up }) => up).length >= linkCount;
+    return isLed && synchronized !== false && links.filter(({ up }) => up).length >= linkCount;
   } catch {
     return false;
   }
@@ -90,5 +90,6 @@ export async function isReadyByStatus(node: DevNode, linkCount: number, credenti
 /** What is read of a node's `/status`. */
 interface NodeAnswer {
   readonly partitions: readonly { readonly leader: string | null; readonly quorum: boolean }[];
+  readonly synchronized?: boolean;
   readonly links: readonly { readonly up: boolean }[];
 }

@@ -20,8 +20,6 @@ export interface DevState {
   readonly regions: readonly {
     readonly name: string;
     readonly nodes: readonly DevNodeState[];
-    /** Where nodes will listen that may be added. */
-    readonly room?: readonly Pick<DevNodeState, 'client' | 'admin'>[];
   }[];
   /** The NATS server that carries changes between regions; absent where there is none. */
   readonly nats?: {

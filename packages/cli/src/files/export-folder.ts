@@ -1,16 +1,26 @@
 import { mkdirSync, realpathSync } from 'node:fs';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { dirname, join, relative, sep } from 'node:path';
+import { lstat, readFile, realpath, rename, rm, rmdir, writeFile } from 'node:fs/promises';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import type { ListPage } from '../database.ts';
 import { CliError } from '../exit-code.ts';
 import { jsonText } from '../json.ts';
 import { shownJson, shownText, type Shown } from '../shown.ts';
 import { cannotWrite } from './output-file.ts';
 import type { Copy, Skipped } from './report.ts';
+import { isManifestPath, SyncManifest } from './sync-manifest.ts';
 
 /** For their owner alone: what is in a store are often passwords. */
 const fileMode = 0o600;
 const folderMode = 0o700;
+
+interface ExportOptions {
+  readonly overwrite: boolean;
+  /** With `--sync`, the exported prefix. Otherwise null. */
+  readonly syncPrefix: string | null;
+  readonly copy: Copy;
+}
+
+type Problem = Omit<Skipped, 'name'>;
 
 /** Writes one file below a folder for each key that is a path. */
 export class ExportFolder {
@@ -20,10 +30,11 @@ export class ExportFolder {
   /** Folders that are there, and surely below ours. */
   readonly #known = new Set<string>();
   readonly #root: string;
+  readonly #manifest: SyncManifest | null;
   /** Of another type than the register: kv import makes registers of them. */
   typed = 0;
 
-  constructor(folder: string, { overwrite, copy }: { readonly overwrite: boolean; readonly copy: Copy }) {
+  constructor(folder: string, { overwrite, syncPrefix, copy }: ExportOptions) {
     this.#folder = folder;
     this.#overwrite = overwrite;
     this.#copy = copy;
@@ -34,6 +45,45 @@ export class ExportFolder {
       throw new CliError(`${folder} is a file, but this export needs a directory; use --format jsonl to write a file`);
     }
     this.#root = realpathSync(folder);
+    this.#manifest = syncPrefix === null ? null : new SyncManifest(folder, syncPrefix);
+  }
+
+  /** Removes the files that an earlier `--sync` wrote and that are not in `wanted`, then its empty directories. */
+  async removeStale(wanted: ReadonlySet<string>): Promise<void> {
+    const manifest = this.#manifest;
+    if (manifest === null) return;
+    // In this order, a directory follows its content.
+    for (const path of manifest.paths.toSorted().toReversed()) {
+      if (wanted.has(path) && !path.endsWith('/')) continue;
+      try {
+        if (await this.#remove(path, manifest)) manifest.forget(path);
+      } catch (error) {
+        const { code, message } = error as NodeJS.ErrnoException;
+        if (code === 'ENOENT' || code === 'ENOTDIR') manifest.forget(path);
+        else if (code !== 'ENOTEMPTY') this.#copy.skip({ name: path, reason: `cannot remove it: ${message}` });
+      }
+    }
+  }
+
+  /** Returns false if the path stays in the manifest. */
+  async #remove(path: string, manifest: SyncManifest): Promise<boolean> {
+    const bare = path.replace(/\/$/, '');
+    const target = join(this.#folder, bare);
+    if (pathProblem(bare) !== null || !this.#contains(await realpath(dirname(target)))) return true;
+    if (bare !== path) return rmdir(target).then(() => true);
+    const content = await regularContent(target);
+    if (content === null) return true;
+    if (!manifest.wrote(path, content)) {
+      this.#copy.skip({ name: path, reason: 'its key was deleted, but the file was edited; remove it yourself' });
+      return false;
+    }
+    await rm(target);
+    this.#copy.removed = (this.#copy.removed ?? 0) + 1;
+    return true;
+  }
+
+  finish(): void {
+    this.#manifest?.save();
   }
 
   /** `path`: the key without its prefix. */
@@ -50,7 +100,8 @@ export class ExportFolder {
   }
 
   /** null: written. Otherwise why not. */
-  async #write(path: string, value: Uint8Array): Promise<Omit<Skipped, 'name'> | null> {
+  async #write(path: string, value: Uint8Array): Promise<Problem | null> {
+    if (this.#manifest !== null && isManifestPath(path)) return { reason: '--sync uses this file name' };
     const target = join(this.#folder, path);
     try {
       if (!this.#makeFolder(dirname(target)))
@@ -59,6 +110,7 @@ export class ExportFolder {
       return { reason: writeProblem(error, 'another key is a file in its path') };
     }
     try {
+      if (this.#manifest !== null) return await this.#sync(path, value, this.#manifest);
       await (this.#overwrite ? this.#replace(target, value) : writeNew(target, value));
       return null;
     } catch (error) {
@@ -68,13 +120,38 @@ export class ExportFolder {
     }
   }
 
+  /** Leaves an unchanged file untouched, so that programs that watch the directory do not reload. */
+  async #sync(path: string, value: Uint8Array, manifest: SyncManifest): Promise<Problem | null> {
+    const target = join(this.#folder, path);
+    const exists = (await lstat(target).catch(() => null)) !== null;
+    const content = exists ? await regularContent(target) : null;
+    const isOwn = content !== null && manifest.wrote(path, content);
+    const isSame = content !== null && Buffer.compare(content, value) === 0;
+    if (exists && !isOwn && !this.#overwrite)
+      return { reason: 'the file was edited, or not written by --sync (use --overwrite)', harmless: isSame };
+    if (!isOwn || !isSame) {
+      manifest.record(path, value);
+      await this.#replace(target, value);
+    }
+    manifest.confirm(path, value);
+    return null;
+  }
+
   #makeFolder(path: string): boolean {
     if (this.#known.has(path)) return true;
-    mkdirSync(path, { recursive: true, mode: folderMode });
-    const way = relative(this.#root, realpathSync(path));
-    if (way === '..' || way.startsWith(`..${sep}`)) return false;
+    const first = mkdirSync(path, { recursive: true, mode: folderMode });
+    if (!this.#contains(realpathSync(path))) return false;
+    if (first !== undefined) {
+      for (let made = resolve(path); made.length >= resolve(first).length; made = dirname(made))
+        this.#manifest?.record(`${relative(this.#folder, made)}/`, null);
+    }
     this.#known.add(path);
     return true;
+  }
+
+  #contains(realPath: string): boolean {
+    const way = relative(this.#root, realPath);
+    return way !== '..' && !way.startsWith(`..${sep}`);
   }
 
   /** In one step, so that nobody reads half a file, and a link is replaced rather than written through. */
@@ -99,6 +176,11 @@ async function writeNew(path: string, value: Uint8Array): Promise<void> {
     await rm(path, { force: true });
     throw new CliError(`cannot continue the export: ${message}`);
   }
+}
+
+/** Returns null for a symbolic link, a directory or a special file. */
+async function regularContent(path: string): Promise<Uint8Array | null> {
+  return (await lstat(path)).isFile() ? readFile(path) : null;
 }
 
 async function holds(path: string, value: Uint8Array): Promise<boolean> {

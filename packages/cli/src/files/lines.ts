@@ -1,12 +1,11 @@
 import { TextDecoder } from 'node:util';
 import { utf8Decode, utf8Encode, withoutMark } from '@skerry/base';
+import { peek } from './decompress.ts';
 
 /** A line without its end, and its number, from 1. */
 export interface Line {
   readonly number: number;
   readonly text: string;
-  /** Bytes read so far, this line's included. */
-  readonly position: number;
 }
 
 /** Wrong input, with the line that it stands in. */
@@ -25,7 +24,6 @@ const lineFeed = 10;
 /** Lines as people save them: with or without a byte-order mark, with any line end or none at the last one; empty ones are left out. */
 export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Line> {
   let number = 0;
-  let position = 0;
   /** Of a line that has not ended. */
   let parts: Uint8Array[] = [];
   let length = 0;
@@ -35,18 +33,16 @@ export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
     const texts = textOf(Buffer.concat(parts), number).split('\r');
     parts = [];
     length = 0;
-    return texts.filter((text) => text.trim() !== '').map((text) => ({ number, text, position }));
+    return texts.filter((text) => text.trim() !== '').map((text) => ({ number, text }));
   };
-  for await (const chunk of asUtf8(chunks)) {
+  for await (const chunk of chunks) {
     let from = 0;
     for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed, from)) {
       parts.push(chunk.subarray(from, end));
-      position += end + 1 - from;
       from = end + 1;
       yield* ended();
     }
     parts.push(chunk.subarray(from));
-    position += chunk.length - from;
     length += chunk.length - from;
     if (length > lineBytesMax) throw new LineError(number + 1, `the line is longer than ${lineBytesMax} bytes`);
   }
@@ -66,28 +62,13 @@ function textOf(bytes: Uint8Array, number: number): string {
   return withoutMark(text);
 }
 
-/** PowerShell writes UTF-16 behind `>`, and a mark that says so. */
-async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let decoder: TextDecoder | null = null;
-  let isFirst = true;
-  for await (const chunk of chunks) {
-    if (isFirst) {
-      const packer = packerOf(chunk);
-      if (packer !== null) throw new Error(`the input is compressed; run: ${packer} -dc FILE | skerry kv import -`);
-      decoder = utf16Decoder(chunk);
-    }
-    isFirst = false;
-    if (decoder === null) yield chunk;
-    else yield utf8Encode(decode(decoder, chunk));
-  }
-  if (decoder !== null) yield utf8Encode(decode(decoder));
-}
-
-/** The program that unpacks what begins like this; null: it is not packed. */
-function packerOf([first, second]: Uint8Array): string | null {
-  if (first === 0x1f && second === 0x8b) return 'gzip';
-  if (first === 0xfd && second === 0x37) return 'xz';
-  return first === 0x28 && second === 0xb5 ? 'zstd' : null;
+/** Converts UTF-16 with a byte-order mark, which is what `>` writes in Windows PowerShell. */
+export async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const { head, all } = await peek(chunks, ({ length }) => length >= 2);
+  const decoder = utf16Decoder(head);
+  if (decoder === null) return yield* all;
+  for await (const chunk of all) yield utf8Encode(decode(decoder, chunk));
+  yield utf8Encode(decode(decoder));
 }
 
 function utf16Decoder([first, second]: Uint8Array): TextDecoder | null {

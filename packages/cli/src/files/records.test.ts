@@ -1,7 +1,6 @@
-import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { linesOf } from './lines.ts';
+import { asUtf8, linesOf } from './lines.ts';
 import { formatLine, parseLine, type ExportLine, type Stored } from './records.ts';
 
 const bytes = fc.oneof(
@@ -38,7 +37,6 @@ describe('a line that cannot be meant says why', () => {
     ['{"key":"a","type":"counter","total":1.5}', '"total" must be an integer'],
     ['{"key":"a","type":"multiRegister","values":[]}', 'a multiRegister needs at least one value'],
     ['{"key":"a","type":"list"}', 'unknown type "list"; the types are register'],
-    ['[{"key":"a","value":"x"}]', "expected one JSON object per line, found an array; convert it with jq -c '.[]'"],
     ['{"skerry":"export","format":2}', 'has format 2, but this version of skerry reads only format 1'],
     ['{"skerry":"backup","format":1}', 'this is a backup, not an export. Load it with skerry backup restore'],
     ['{"key":"a","value":"\\ud83d"}', '"value" contains an unpaired surrogate, such as half of an emoji'],
@@ -59,7 +57,7 @@ describe('lines as people save them', () => {
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for (let at = 0; at < all.length; at += chunkBytes) yield all.subarray(at, at + chunkBytes);
     }
-    for await (const line of linesOf(chunks())) found.push([line.number, line.text]);
+    for await (const line of linesOf(asUtf8(chunks()))) found.push([line.number, line.text]);
     return found;
   }
 
@@ -72,15 +70,11 @@ describe('lines as people save them', () => {
     ['UTF-16, as PowerShell writes', utf16('le')],
     ['UTF-16 the other way round', utf16('be')],
   ])('%s', async (name, all) => {
-    for (const chunkBytes of [2, 3, 7, 1_000]) {
+    for (const chunkBytes of [1, 2, 3, 7, 1_000]) {
       const lines = await read(all, chunkBytes);
       expect(lines.map(([, each]) => each)).toEqual(['{"key":"é"}', '{"key":"\u{1f600}"}']);
       if (!name.includes('CR alone')) expect(lines.map(([number]) => number)).toEqual([1, 3]);
     }
-  });
-
-  test('a packed file is refused with what unpacks it', async () => {
-    await expect(read(gzipSync('{"key":"a"}'), 100)).rejects.toThrow('the input is compressed; run: gzip -dc FILE');
   });
 
   test('Latin-1 is refused with its line', async () => {

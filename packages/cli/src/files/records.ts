@@ -100,8 +100,6 @@ function base64(bytes: Uint8Array): string {
 
 /** Reads a line back. Throws an Error that says what is wrong with it, and what to do. */
 export function parseLine(text: string): ExportLine {
-  if (text.trimStart().startsWith('['))
-    throw new Error("expected one JSON object per line, found an array; convert it with jq -c '.[]'");
   const line = parseJson(text);
   if (typeof line !== 'object' || line === null) throw new Error('expected a JSON object with a "key" field');
   const fields = new Map(Object.entries(line));
@@ -136,7 +134,7 @@ type Fields = Map<string, unknown>;
 function storedFrom(type: unknown, fields: Fields): Stored {
   if (!isType(type))
     throw new Error(`unknown type ${JSON.stringify(type)}; the types are ${Object.keys(valueTypes).join(', ')}`);
-  if (type === 'document') return { type, changes: toBytes(take(fields, 'changesBase64'), 'changesBase64') };
+  if (type === 'document') return { type, changes: decodeBase64(take(fields, 'changesBase64'), 'changesBase64') };
   const stored = { type, ...Object.fromEntries(Object.entries(kindsOf(type)).flatMap(readField)) } as Stored;
   if (stored.type === 'multiRegister' && stored.values.length === 0)
     throw new Error('a multiRegister needs at least one value');
@@ -173,7 +171,7 @@ function take(fields: Fields, name: string): unknown {
 
 function takeBytes(fields: Fields, name: string): Uint8Array {
   const encoded = `${name}Base64`;
-  return fields.has(encoded) ? toBytes(take(fields, encoded), encoded) : toText(take(fields, name), name);
+  return fields.has(encoded) ? decodeBase64(take(fields, encoded), encoded) : toText(take(fields, name), name);
 }
 
 function takeList(fields: Fields, name: string): Uint8Array[] {
@@ -181,7 +179,7 @@ function takeList(fields: Fields, name: string): Uint8Array[] {
   const isEncoded = fields.has(encoded);
   const list = take(fields, isEncoded ? encoded : name);
   if (!Array.isArray(list)) throw new Error(`"${isEncoded ? encoded : name}" must be an array`);
-  return list.map((each) => (isEncoded ? toBytes(each, encoded) : toText(each, name)));
+  return list.map((each) => (isEncoded ? decodeBase64(each, encoded) : toText(each, name)));
 }
 
 function toText(value: unknown, name: string): Uint8Array {
@@ -193,7 +191,7 @@ function toText(value: unknown, name: string): Uint8Array {
   return Buffer.from(value);
 }
 
-function toBytes(value: unknown, name: string): Uint8Array {
+export function decodeBase64(value: unknown, name: string): Uint8Array {
   const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : null;
   // Node passes over what is no base64, and would make other bytes of it.
   if (bytes === null || bytes.toString('base64') !== value) throw new Error(`"${name}" is not valid base64`);

@@ -18,6 +18,9 @@ export class Copy {
   readonly #done: 'imported' | 'exported';
   readonly #skipped: Skipped[] = [];
   readonly #leftOut: Skipped[] = [];
+  readonly #warnings: string[] = [];
+  /** The number of files that `--sync` removed, or null without that flag. */
+  removed: number | null = null;
   keys = 0;
   bytes = 0;
 
@@ -43,6 +46,10 @@ export class Copy {
     this.#leftOut.push(skipped);
   }
 
+  warn(text: string): void {
+    this.#warnings.push(text);
+  }
+
   /**
    * The sum on standard output; on standard error how much was skipped for which reason, or with `verbose` each by its name. With
    * JSON all of it in one document. The exit code says whether something is missing.
@@ -52,15 +59,25 @@ export class Copy {
     { output, verbose }: { readonly output: OutputFormat; readonly verbose: boolean },
   ): ExitCode {
     const skipped = this.#skipped.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    const { keys, bytes } = this;
+    const { keys, bytes, removed } = this;
+    for (const warning of this.#warnings) terminal.err(`Warning: ${warning}\n`);
     if (output === 'json') {
       const leftOut = this.#leftOut.length === 0 ? {} : { leftOut: this.#leftOut.map(told) };
-      terminal.out(formatJson({ [this.#done]: keys, bytes, skipped: skipped.map(told), ...leftOut }));
+      terminal.out(
+        formatJson({
+          [this.#done]: keys,
+          bytes,
+          skipped: skipped.map(told),
+          ...leftOut,
+          ...(removed === null ? {} : { removed }),
+        }),
+      );
     } else {
       terminal.err(verbose ? listed('skipped', skipped) : counted('skipped', skipped));
       terminal.err(verbose ? listed('left out', this.#leftOut) : counted('left out', this.#leftOut));
       if (!verbose && skipped.length > 0) terminal.err('use -v to list them\n');
-      terminal.out(`${this.#done} ${countOf(keys, 'key')}, ${bytes} bytes; skipped ${skipped.length}\n`);
+      const removal = removed === null ? '' : `; removed ${countOf(removed, 'file')}`;
+      terminal.out(`${this.#done} ${countOf(keys, 'key')}, ${bytes} bytes; skipped ${skipped.length}${removal}\n`);
     }
     return skipped.every(({ harmless }) => harmless === true) ? exitCode.valid : exitCode.incomplete;
   }

@@ -3,6 +3,7 @@ import { join, relative, sep } from 'node:path';
 import { utf8Decode, utf8Length } from '@skerry/base';
 import { CliError } from '../exit-code.ts';
 import type { Skipped } from './report.ts';
+import { isManifestPath } from './sync-manifest.ts';
 
 /** A file below the folder, and the key it goes to. */
 export interface FoundFile {
@@ -74,7 +75,8 @@ function* visit(walk: Walk, place: Place): Generator<Found> {
     if (name === null) {
       const shown = join(folder, place.name, entry.name.toString('latin1'));
       yield { skipped: { name: shown, reason: 'its name is not UTF-8' } };
-    } else if (!isMount || !name.startsWith('..')) yield* visitEntry(walk, place, { entry, name });
+    } else if (isManifestPath(name)) continue;
+    else if (!isMount || !name.startsWith('..')) yield* visitEntry(walk, place, { entry, name });
   }
 }
 

@@ -121,7 +121,7 @@ function runUntilStopped(
     });
     starting.then((server) => {
       if (rebuilding) reportCatchUp(server, terminal, ends);
-      const end = (): void => {
+      const stopNow = (): void => {
         // A disk that hangs must not keep the process from ending.
         setTimeout(() => {
           resolve(exitCodes.storageFailed);
@@ -130,6 +130,7 @@ function runUntilStopped(
           resolve(0);
         }, reject);
       };
+      const end = (): void => void server.untilSafeToStop().then(stopNow, reject);
       if (ends.aborted) end();
       else ends.addEventListener('abort', end, { once: true });
     }, reject);
@@ -169,7 +170,7 @@ function reportFailure(
     terminal.err(`Nothing was changed. To rebuild the node from its peers, run:\n  ${rebuildHint}\n`);
     return exitCodes.storageCorrupt;
   }
-  if (name === 'FolderSettingsError' || name === 'CertificateError') {
+  if (name === 'FolderSettingsError' || name === 'CertificateError' || name === 'ConfigError') {
     say(message);
     return exitCodes.config;
   }

@@ -27,6 +27,8 @@ export interface Script {
   readonly receipt?: Omit<ReceiptResult, 'region'>;
   readonly watch?: readonly Omit<WatchBatch, 'region'>[];
   readonly members?: readonly Member[];
+  /** Absent: the node runs 0.2. */
+  readonly voters?: Pick<Awaited<ReturnType<Database['votingRegions']>>, 'version' | 'voters' | 'pending'>;
   readonly regions?: readonly RegionStatus[];
 }
 
@@ -42,6 +44,7 @@ export class MemoryDatabase implements Database {
   readonly locks = new Map<string, AbortController>();
   /** Quorum-less writes that are not promoted. */
   pendingCount = 0;
+  voters: readonly string[] = [];
   /** Entries of a page at most, whatever is asked for. */
   pageMax = Number.POSITIVE_INFINITY;
   /** Called before each page is made. */
@@ -202,7 +205,9 @@ export class MemoryDatabase implements Database {
       firstIndex: 1,
       lastIndex: 1,
     };
-    const partitions = [{ ...partition, pending: this.pendingCount, voters: [], learners: [], quorum: true }];
+    const partitions = [
+      { ...partition, pending: this.pendingCount, voters: this.voters as never, learners: [], quorum: true },
+    ];
     return Promise.resolve({ node: 'n' as never, partitions, storageFull: false, peers: [] });
   }
 
@@ -218,6 +223,14 @@ export class MemoryDatabase implements Database {
     return null;
   }
 
+  get history(): never {
+    throw new Error('this database has no history; test it against a real node');
+  }
+
+  home(): string {
+    return 'region-1';
+  }
+
   regions(): Promise<readonly RegionStatus[]> {
     return Promise.resolve(this.#script.regions ?? []);
   }
@@ -230,6 +243,21 @@ export class MemoryDatabase implements Database {
   evictRegion(region: string): Promise<void> {
     this.#record('evictRegion', region);
     return Promise.resolve();
+  }
+
+  votingRegions(): ReturnType<Database['votingRegions']> {
+    const { voters } = this.#script;
+    if (voters === undefined) return Promise.reject(new SkerryError({ code: 'UNKNOWN_OPERATION' }));
+    return Promise.resolve({ ...voters, region: 'region-1', mayVote: true, incarnation: 1, lockTtlMsMax: 15_000 });
+  }
+
+  forceVoters(region: string, { voting }: { readonly voting: boolean }): Promise<void> {
+    this.#record('forceVoters', region, voting);
+    return Promise.resolve();
+  }
+
+  replicated(): ReturnType<Database['replicated']> {
+    return Promise.resolve({ valid: true, timeout: false, replicatedTo: ['region-1'], region: 'region-1' });
   }
 
   splitPartitions(count: number): Promise<void> {
@@ -254,6 +282,7 @@ export class MemoryDatabase implements Database {
   /** Waits for whoever has it only until it is told to stop. */
   async lock(name: string, options: LockOptions): Promise<Hold | null> {
     this.#record('lock', name, options);
+    if (this.locks.has(name)) options.onWait({ reason: 'held', holder: 'db1 (pid 7)' });
     if (this.locks.has(name) && !options.wait) return null;
     if (this.locks.has(name)) {
       await once(options.signal, 'abort');

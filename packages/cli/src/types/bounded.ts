@@ -1,6 +1,6 @@
 import type { Left } from '@skerry/client';
 import { Command } from 'commander';
-import { withConnection, withDeadline, type CliContext } from '../command.ts';
+import { withConnection, withDeadline, withWaitRegions, type CliContext } from '../command.ts';
 import { onUpdate, parseAmount, readCommand, viewResult } from '../commands/typed.ts';
 import type { Shown } from '../shown.ts';
 import type { CliTypeOf } from './type.ts';
@@ -52,7 +52,7 @@ Examples:
     gather: 'transfer from other regions until this region has the amount',
   };
   for (const action of ['add', 'take', 'gather'] as const) {
-    const one = withDeadline(withConnection(new Command(action)))
+    const one = withWaitRegions(withDeadline(withConnection(new Command(action))))
       .description(descriptions[action])
       .argument('<key>')
       .argument(action === 'gather' ? '<amount>' : '[amount]', 'from 1 to 2^53 - 1 (default: 1)', parseAmount);

@@ -1,5 +1,7 @@
 import {
+  knowsAddedFields,
   knowsLaterTypes,
+  nodeFeatures,
   decodeClientFrame,
   encodeFrame,
   frameBytesMaxDefault,
@@ -34,6 +36,8 @@ export class FakeCluster {
   readonly unreachable = new Set<string>();
   /** Nodes that say welcome and answer no ping. */
   readonly mute = new Set<string>();
+  /** False: the nodes run 0.2, and announce no features. */
+  hasFeatures = true;
   readonly dials: string[] = [];
   readonly frames: ClientMessage[][] = [];
   readonly requests: Arrived[] = [];
@@ -190,9 +194,9 @@ export class FakeCluster {
   }
 
   #take(node: string, socket: ServerSocket, message: ClientMessage): void {
-    const send = (answer: ServerMessage): void => {
+    const send = (...answers: ServerMessage[]): void => {
       const delayMs = this.delaysMs.get(node) ?? 0;
-      const frame = encodeFrame([answer]).slice();
+      const frame = encodeFrame(answers).slice();
       if (delayMs === 0) socket.send(frame);
       else
         this.host.setTimer(delayMs, () => {
@@ -201,13 +205,16 @@ export class FakeCluster {
     };
     switch (message.kind) {
       case 'hello':
-        send(this.welcome(node, message));
+        send(this.welcome(node, message), ...(this.hasFeatures ? [nodeFeatures] : []));
         return;
       case 'ping':
         if (!this.mute.has(node)) send({ kind: 'pong', nonce: message.nonce });
         return;
+      case 'dropped':
+        return;
       case 'cancel':
-        if (message.requestId !== knowsLaterTypes.requestId) this.cancelled.push(message.requestId);
+        if (![knowsLaterTypes.requestId, knowsAddedFields.requestId].includes(message.requestId))
+          this.cancelled.push(message.requestId);
         return;
       case 'request': {
         const arrived: Arrived = {

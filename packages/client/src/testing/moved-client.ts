@@ -27,8 +27,15 @@ export function seen(cluster: FakeCluster, node: string, [one, two]: readonly [n
   cluster.send(node, message);
 }
 
-export async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cluster: FakeCluster; db: Client }> {
+/** `hasFeatures` is false for nodes of 0.2. */
+type SetUpOptions = Partial<ConnectOptions> & { readonly hasFeatures?: boolean };
+
+export async function setUp({ hasFeatures = true, ...options }: SetUpOptions = {}): Promise<{
+  cluster: FakeCluster;
+  db: Client;
+}> {
   const cluster = new FakeCluster(layout);
+  cluster.hasFeatures = hasFeatures;
   const db = await cluster.connect({ endpoints: ['ws://a'], ...options });
   cluster.onRequest = () => got;
   return { cluster, db };
@@ -37,7 +44,7 @@ export async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cl
 /** A client that has read at `a` up to (10, 5) and is at `d` now, which has this. */
 export async function moved(
   atD: readonly [number, number],
-  options: Partial<ConnectOptions> = {},
+  options: SetUpOptions = {},
 ): Promise<{ cluster: FakeCluster; db: Client }> {
   const { cluster, db } = await setUp(options);
   seen(cluster, 'a', [10, 5]);

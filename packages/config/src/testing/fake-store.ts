@@ -11,6 +11,11 @@ export class FakeStore {
   /** Nothing is answered. */
   silent = false;
   region = 'region-1';
+  home = 'region-1';
+  /** Watches of this key or prefix get no response. */
+  stalled: string | null = null;
+  /** States are marked, as in a region that is not synchronized. */
+  behind = false;
   readonly #wakes = new Set<() => void>();
   #log: WatchedChange<Uint8Array>[] = [];
   #broken: SkerryError | null = null;
@@ -18,7 +23,14 @@ export class FakeStore {
   #epoch = 0;
 
   get client(): ConfigClient {
-    return { watch: (key, options) => this.#watch(key, options as never) as never, close: () => this.#close() };
+    const home = (): string => this.home;
+    return {
+      watch: (key, options) => this.#watch(key, options as never) as never,
+      close: () => this.#close(),
+      get home() {
+        return home();
+      },
+    };
   }
 
   set(key: string, value: Stored | null): void {
@@ -52,7 +64,7 @@ export class FakeStore {
     for (;;) {
       const epoch = this.#epoch;
       let at = this.#log.length;
-      await this.#until(() => !this.silent, signal);
+      await this.#until(() => !this.silent && this.stalled !== bound, signal);
       const state = [...this.entries].filter(([key]) => isBound(key)).map(([key, value]) => this.#event(key, value));
       for (const event of state)
         yield {
@@ -67,6 +79,7 @@ export class FakeStore {
         cursor: 'c',
         region: this.region,
         reset: 'last',
+        ...(this.behind ? { behind: true as const } : {}),
         ...(state.length === 0 ? { resetBegins: true as const } : {}),
       };
       while (epoch === this.#epoch) {

@@ -1,19 +1,19 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { Store } from './store.ts';
 
-/** In the storage of this tab alone. */
+/** The token's key in this tab's session storage. */
 const place = 'skerry-access-token';
 
-/** `wanted`: a node has refused the token that there is, or that there is none. */
+/** `wanted` means that a node has rejected the token, or requires one. */
 export const tokenState: Store<'fine' | 'wanted'> = new Store('fine');
 
-/** Everything is asked anew, with this one. */
+/** Stores the token and reloads the page. */
 export function takeToken(token: string): void {
   sessionStorage.setItem(place, token);
   location.reload();
 }
 
-/** The one place where the console opens anything, and shows who asks. */
+/** Every request and connection of the console goes through here, and carries the token. */
 export const access = {
   async request(url: URL, init: RequestInit): Promise<Response> {
     const token = sessionStorage.getItem(place);
@@ -28,7 +28,7 @@ export const access = {
   },
 };
 
-/** The address of the page without what names a view: under a proxy's path, too. */
+/** Resolves a path against the page's address, which may be below a proxy's path. */
 export function pageUrl(path: string): URL {
   return new URL(path, location.href.replace(/[?#].*$/s, ''));
 }

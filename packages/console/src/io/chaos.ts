@@ -3,15 +3,16 @@ import type { Nodes } from './nodes.ts';
 
 export type NodeAction = 'kill' | 'restart' | 'pause' | 'resume' | 'remove';
 
-/** What the supervisor of a dev cluster tells of it. */
+/** The processes of a dev cluster, as its supervisor reports them. */
 export interface Processes {
   readonly nodes: readonly {
     readonly name: string;
     readonly region: string;
-    /** It came while the cluster ran, and can be removed again. */
+    readonly state: 'running' | 'paused' | 'stopped' | 'crashed';
+    /** The node was added while the cluster ran, and can be removed again. */
     readonly added?: boolean;
   }[];
-  /** Nodes that hold each partition; 0: all of the region. */
+  /** The replication factor. 0 means every node of the region. */
   readonly replication: number;
 }
 
@@ -23,7 +24,7 @@ export interface StartedNode {
   readonly adminUrl: string;
 }
 
-/** What `skerry chaos` does, by the same orders. */
+/** Injects the faults of `skerry chaos`, through the admin API. */
 export class Chaos {
   readonly #nodes: Nodes;
 
@@ -31,7 +32,7 @@ export class Chaos {
     this.#nodes = nodes;
   }
 
-  /** Whether somebody is there who can end processes and start them: the supervisor of a dev cluster. */
+  /** Only the supervisor of a dev cluster can kill and start processes. */
   async hasSupervisor(): Promise<boolean> {
     const [teller] = this.#running();
     if (teller === undefined) return false;
@@ -55,10 +56,26 @@ export class Chaos {
     return started;
   }
 
-  /** Through another node, since this one may be the one that ends. */
+  /** Sends the command through another node, because the target may not survive it. */
   async process(action: NodeAction, name: string): Promise<void> {
-    await this.#nodes.ask(this.#teller(name), 'chaos/nodes', { action, node: name });
+    await this.#nodes.ask(
+      this.#teller((node) => node.name !== name),
+      'chaos/nodes',
+      { action, node: name },
+    );
     this.#nodes.refresh();
+  }
+
+  /** Kills all nodes of a region, and removes the cuts towards it, which no longer matter. */
+  async killRegion(region: string): Promise<void> {
+    await this.#actOnRegion('kill', region);
+    await this.#healTowards(region);
+  }
+
+  /** Starts the nodes of a region that are not running, and removes the cuts towards it. */
+  async restoreRegion(region: string): Promise<void> {
+    await this.#healTowards(region);
+    await this.#actOnRegion('restart', region);
   }
 
   /** Cuts a region off from all others, both ways. */
@@ -74,10 +91,25 @@ export class Chaos {
     await this.#each((node) => (node.region === region ? { peers: node.name === name ? others : [name] } : null));
   }
 
-  /** Every cut of every node. */
+  /** Removes every injected partition. */
   async heal(): Promise<void> {
     await Promise.all(this.#running().map((node) => this.#nodes.ask(node, 'chaos/heal', {})));
     this.#nodes.refresh();
+  }
+
+  async #actOnRegion(action: 'kill' | 'restart', region: string): Promise<void> {
+    const teller = this.#teller((node) => node.region !== region);
+    const { nodes } = await this.#nodes.ask<Processes>(teller, 'chaos/nodes');
+    const targets = nodes.filter(
+      (node) => node.region === region && (node.state === 'running' || node.state === 'paused') === (action === 'kill'),
+    );
+    await Promise.all(targets.map(({ name }) => this.#nodes.ask(teller, 'chaos/nodes', { action, node: name })));
+    this.#nodes.refresh();
+  }
+
+  async #healTowards(region: string): Promise<void> {
+    const others = this.#running().filter((node) => node.region !== region);
+    await Promise.all(others.map((node) => this.#nodes.ask(node, 'chaos/heal', { regions: [region] })));
   }
 
   async #each(from: (node: NodeFact) => object | null): Promise<void> {
@@ -89,9 +121,9 @@ export class Chaos {
     this.#nodes.refresh();
   }
 
-  /** Who hands orders on to the supervisor. */
-  #teller(besides?: string): NodeFact {
-    const teller = this.#running().find((node) => node.name !== besides);
+  /** A node that forwards commands to the supervisor. */
+  #teller(isSuitable: (node: NodeFact) => boolean = () => true): NodeFact {
+    const teller = this.#running().find(isSuitable);
     if (teller === undefined) throw new Error('no other node is reachable to forward the command');
     return teller;
   }

@@ -3,12 +3,12 @@ import type { NodeHistory, Sample } from '../model/traffic.ts';
 import type { Nodes } from './nodes.ts';
 
 const keptMs = 16 * 60_000;
-/** Who takes longer is seen in the next round. */
+/** The samples of a slower node appear in the next round. */
 const patienceMs = 100;
 
 const known = new WeakMap<Nodes, Histories>();
 
-/** The same for all views, so that what one has asked is there for the next. */
+/** All views share one instance, so that samples are fetched once. */
 export function historiesOf(nodes: Nodes): Histories {
   const histories = known.get(nodes) ?? new Histories(nodes);
   known.set(nodes, histories);
@@ -29,19 +29,19 @@ class Histories {
     const asked = Promise.all(nodes.filter(answers).map((node) => this.#ask(node)));
     await Promise.race([asked, new Promise((resolve) => setTimeout(resolve, patienceMs))]);
     if (this.#samples.size === 0) await asked;
-    return nodes.map(({ name, region }) => ({ node: name, region, samples: this.#samples.get(name) ?? [] }));
+    return nodes.map(({ id, name, region }) => ({ node: name, region, samples: this.#samples.get(id) ?? [] }));
   }
 
   async #ask(node: NodeFact): Promise<void> {
-    const lastMs = (): number => this.#samples.get(node.name)?.at(-1)?.atMs ?? 0;
+    const lastMs = (): number => this.#samples.get(node.id)?.at(-1)?.atMs ?? 0;
     const { samples } = await this.#nodes
       .ask<{ readonly samples: readonly Sample[] }>(node, `admin/history?after=${lastMs()}`)
       .catch(() => ({ samples: [] }));
-    // Another look may have been answered meanwhile.
+    // A concurrent request may have delivered some of these samples.
     const news = samples.filter(({ atMs }) => atMs > lastMs());
-    const all = [...(this.#samples.get(node.name) ?? []), ...news];
+    const all = [...(this.#samples.get(node.id) ?? []), ...news];
     this.#samples.set(
-      node.name,
+      node.id,
       all.filter(({ atMs }) => atMs > Date.now() - keptMs),
     );
   }

@@ -4,7 +4,7 @@ import type { ListKeys } from '../model/folders.ts';
 const timeoutMs = 2_000;
 const bounded = { blocking: false, timeoutMs } as const;
 
-/** Keys as the node knows them that is asked: they can be looked at without a majority, too. */
+/** Lists keys with local reads, which work without a quorum. */
 export function listKeys(db: Client): ListKeys {
   return async (prefix, { after, limit }) => {
     const page = await db.list(prefix, {
@@ -19,7 +19,7 @@ export function listKeys(db: Client): ListKeys {
   };
 }
 
-/** A key of any type; null: there is none. Throws where the answer does not come in time. */
+/** Reads a key of any type. Returns null if it does not exist, and throws on a timeout. */
 export async function readKey(db: Client, key: string, consistent: boolean): Promise<Entry<Uint8Array> | null> {
   const page = await db.list(key, { ...bounded, consistent, as: 'bytes', limit: 1 });
   if (page.timeout) throw new Error(consistent ? 'no response from a quorum' : 'no response');
@@ -29,8 +29,8 @@ export async function readKey(db: Client, key: string, consistent: boolean): Pro
 
 const historyPagesMax = 10;
 
-/** The newest first, as far as the ledger goes back; keys that go on behind this one stand between. */
-export async function historyOf(db: Client, key: string): Promise<Conflict<Uint8Array>[]> {
+/** The key's ledger records, newest first. The ledger is queried by prefix, so longer keys are filtered out. */
+export async function conflictsOf(db: Client, key: string): Promise<Conflict<Uint8Array>[]> {
   const found: Conflict<Uint8Array>[] = [];
   let before: string | null = null;
   for (let pages = 0; pages < historyPagesMax; pages++) {
@@ -48,7 +48,7 @@ export async function historyOf(db: Client, key: string): Promise<Conflict<Uint8
 
 const scanLimit = 1_000;
 
-/** Keys that contain a text, found by looking at all of them: parts of the result, and how many were looked at. */
+/** Scans all keys for a substring. Yields the matches of each page, and the number of keys scanned. */
 export async function* searchKeys(
   list: ListKeys,
   text: string,

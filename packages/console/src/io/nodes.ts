@@ -1,106 +1,123 @@
-import { type Cluster, type ClusterEvent, emptyCluster, type NodeFact, told } from '../model/cluster.ts';
-import type { NodeStatus } from '../model/status.ts';
+import { type Cluster, type ClusterEvent, emptyCluster, idOf, type NodeFact, told } from '../model/cluster.ts';
+import { type Incidents, noIncidents, track } from '../model/incidents/tracker.ts';
+import type { NodeEvent, NodeStatus } from '../model/status.ts';
 import { access, pageUrl } from './access.ts';
 import { Store } from './store.ts';
 
 const everyMs = 1_000;
 const timeoutMs = 3_000;
-/** What nodes answer within this time is shown together. */
-const togetherMs = 100;
+/** Responses that arrive within this time cause one redraw. */
+const batchMs = 100;
 
-/** What went wrong with an order, as the node said it. */
+/** A node rejected a request. The message is the node's own. */
 export class RefusedError extends Error {}
 
-/** Asks every node of the cluster how it is, again and again while the page is looked at. */
+interface EventPage {
+  readonly run: string;
+  readonly events: readonly (Omit<NodeEvent, 'atMs'> & { readonly id: number; readonly ageMs: number })[];
+}
+
+/** Polls every node of the cluster while the page is visible. It contacts only addresses that the cluster's nodes advertise. */
 export class Nodes {
   readonly cluster: Store<Cluster> = new Store(emptyCluster);
-  readonly #asking = new Set<string>();
-  /** What was heard and is not shown yet. */
-  #heard: ClusterEvent[] = [];
+  readonly incidents: Store<Incidents> = new Store(noIncidents);
+  readonly #polling = new Set<string | null>();
+  /** The last event that was fetched, by node id. */
+  readonly #lastEvents = new Map<string, NonNullable<NodeStatus['lastEvent']>>();
+  #batch: ClusterEvent[] = [];
 
   start(): void {
-    this.#round();
-    setInterval(() => {
-      if (!document.hidden) this.#round();
-    }, everyMs);
-    document.addEventListener('visibilitychange', () => {
-      if (!document.hidden) this.#round();
-    });
+    this.refresh();
+    const refreshIfVisible = (): void => {
+      if (!document.hidden) this.refresh();
+    };
+    setInterval(refreshIfVisible, everyMs);
+    document.addEventListener('visibilitychange', refreshIfVisible);
   }
 
-  /** Asks at once, for whoever has just changed something. */
+  /** Polls immediately. */
   refresh(): void {
-    this.#round();
+    const { nodes, host } = this.cluster.value;
+    if (host === null) void this.#poll(null);
+    for (const node of nodes) void this.#poll(node);
   }
 
-  /** Where a node takes HTTP of its administration: the one that served the page does so at the page's address. */
-  adminAddress({ name, adminUrl }: Pick<NodeFact, 'name' | 'adminUrl'>): URL {
-    return name === this.cluster.value.host ? pageUrl('.') : new URL(adminUrl);
+  /** The node that served the page is reached at the page's address, which may be that of a proxy. */
+  adminAddress({ id, adminUrl }: Pick<NodeFact, 'id' | 'adminUrl'>): URL {
+    return id === this.cluster.value.host ? pageUrl('.') : new URL(adminUrl);
   }
 
-  /** The same for `@skerry/client`, in order of preference. */
-  clientAddresses({ name, clientUrl }: Pick<NodeFact, 'name' | 'clientUrl'>): string[] {
+  /** The endpoints for `@skerry/client`, in order of preference. */
+  clientAddresses({ id, clientUrl }: Pick<NodeFact, 'id' | 'clientUrl'>): string[] {
     const own = clientUrl === '' ? [] : [clientUrl];
-    if (name !== this.cluster.value.host) return own;
+    if (id !== this.cluster.value.host) return own;
     const url = pageUrl('v1/ws');
     url.protocol = url.protocol.replace('http', 'ws');
-    // Where clients have to show certificates, the page's own address takes none of them.
+    // With `tlsClients`, the page's own address accepts no clients.
     return [url.href, ...own];
   }
 
-  /** Asks a node's administration. Throws {@link RefusedError} with the node's words, or what `fetch` does. */
+  /** Calls a node's admin API, with POST if there is a body. Throws {@link RefusedError}, or the error of `fetch`. */
   async ask<T>(node: NodeFact, path: string, body?: object): Promise<T> {
-    const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-    const response = await access.request(new URL(path, this.adminAddress(node)), body === undefined ? {} : init);
-    const answer = (await response.json()) as T & { readonly detail?: string; readonly title?: string };
-    if (!response.ok)
-      throw new RefusedError(answer.detail ?? answer.title ?? `${node.name} returned HTTP ${response.status}`);
-    return answer;
+    return request(new URL(path, this.adminAddress(node)), body);
   }
 
-  #round(): void {
-    const { nodes, host } = this.cluster.value;
-    if (host === null) void this.#askOne({ key: '', name: null, url: pageUrl('.') });
-    for (const node of nodes) {
-      if (node.name !== host && !URL.canParse(node.adminUrl)) continue;
-      void this.#askOne({ key: node.name, name: node.name, url: this.adminAddress(node) });
-    }
-  }
-
-  async #askOne({
-    key,
-    name,
-    url,
-  }: {
-    readonly key: string;
-    readonly name: string | null;
-    readonly url: URL;
-  }): Promise<void> {
-    if (this.#asking.has(key)) return;
-    this.#asking.add(key);
+  /** `node` is null for the page's own address, until the console knows which node that is. */
+  async #poll(node: NodeFact | null): Promise<void> {
+    const id = node?.id ?? null;
+    if (this.#polling.has(id)) return;
+    this.#polling.add(id);
     try {
-      const response = await access.request(new URL('status', url), { signal: AbortSignal.timeout(timeoutMs) });
-      if (!response.ok) throw new Error(`${response.status}`);
-      const status = (await response.json()) as NodeStatus;
-      this.#tell({ kind: 'answered', status, isHost: name === null || name === this.cluster.value.host });
+      const address = node === null ? pageUrl('.') : this.adminAddress(node);
+      const status = await request<NodeStatus>(new URL('status', address));
+      const isHost = id === null || id === this.cluster.value.host;
+      if (!isHost && idOf(status) !== id) throw new Error('another node has taken over the address');
+      const events = await this.#newEvents(status, address).catch(() => []);
+      this.#record({ kind: 'answered', status, isHost, events });
     } catch {
-      this.#tell({ kind: 'silent', node: name, atMs: Date.now() });
+      this.#record({ kind: 'silent', id, atMs: Date.now() });
     } finally {
-      this.#asking.delete(key);
+      this.#polling.delete(id);
     }
   }
 
-  #tell(event: ClusterEvent): void {
-    this.#heard.push(event);
-    if (this.cluster.value.host === null) {
-      this.#show();
-      if (this.cluster.value.host !== null) this.#round();
-    } else if (this.#heard.length === 1) setTimeout(() => this.#show(), togetherMs);
+  async #newEvents(status: NodeStatus, address: URL): Promise<NodeEvent[]> {
+    const { lastEvent } = status;
+    const known = this.#lastEvents.get(idOf(status));
+    const after = known !== undefined && known.run === lastEvent?.run ? known.id : 0;
+    if (lastEvent === undefined || lastEvent.id <= after) return [];
+    const { run, events } = await request<EventPage>(new URL(`admin/events?after=${after}`, address));
+    if (run !== lastEvent.run) return [];
+    this.#lastEvents.set(idOf(status), { run, id: events.at(-1)?.id ?? after });
+    const nowMs = Date.now();
+    return events.map(({ ageMs, ...event }) => ({ ...event, atMs: nowMs - ageMs }));
   }
 
-  #show(): void {
-    const heard = this.#heard;
-    this.#heard = [];
-    this.cluster.set(heard.reduce(told, this.cluster.value));
+  #record(event: ClusterEvent): void {
+    this.#batch.push(event);
+    if (this.cluster.value.host === null) {
+      this.#publish();
+      if (this.cluster.value.host !== null) this.refresh();
+    } else if (this.#batch.length === 1) setTimeout(() => this.#publish(), batchMs);
   }
+
+  #publish(): void {
+    const cluster = this.#batch.reduce(told, this.cluster.value);
+    this.#batch = [];
+    this.cluster.set(cluster);
+    this.incidents.set(track(this.incidents.value, cluster, Date.now()));
+  }
+}
+
+/** A GET has a timeout, because a paused node accepts the connection and never responds. */
+async function request<T>(url: URL, body?: object): Promise<T> {
+  const init =
+    body === undefined
+      ? { signal: AbortSignal.timeout(timeoutMs) }
+      : { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  const response = await access.request(url, init);
+  const result = (await response.json()) as T & { readonly detail?: string; readonly title?: string };
+  if (!response.ok)
+    throw new RefusedError(result.detail ?? result.title ?? `${url.host} returned HTTP ${response.status}`);
+  return result;
 }

@@ -4,8 +4,10 @@ import { readKey } from './keys.ts';
 type Record = Conflict<Uint8Array>;
 const bounded = { blocking: false, timeoutMs: 5_000 } as const;
 
-/** Why a loser cannot stand again; null: it can. */
+/** Returns why a discarded write cannot be restored, or null if it can. */
 export function whyNotRestored({ loser, reason }: Record): string | null {
+  if (loser?.actual?.type === 'boundedCounter')
+    return 'The console cannot restore a bounded counter, because adding its amount again could oversell it.';
   if (loser?.type === 'counter' && loser.total === 0n)
     return 'This write cannot be restored: the ledger does not record which additions it reset.';
   if (loser?.type === 'set' && loser.elements.length === 0)
@@ -15,7 +17,7 @@ export function whyNotRestored({ loser, reason }: Record): string | null {
     : null;
 }
 
-/** Writes what lost once more, for all regions. Resolves to the outcome of the last write, or of the first that failed. */
+/** Repeats a discarded write. Resolves to the outcome of the last write, or of the first that failed. */
 export async function restore(db: Client, { key, loser }: Record): Promise<string> {
   const current = await readKey(db, key, true);
   switch (loser?.type) {
@@ -28,7 +30,7 @@ export async function restore(db: Client, { key, loser }: Record): Promise<strin
           .commit(bounded)
       ).outcome;
     case 'register':
-      // Against what stands there now: a write in between is not lost in its turn.
+      // Compare-and-swap protects a concurrent write from being overwritten.
       return (await db.swap(key, loser.value, current?.value ?? null, bounded)).outcome ?? 'applied';
     case 'multiRegister':
       return all(loser.values, (value) => db.multi(key).set(value, bounded));

@@ -1,6 +1,6 @@
 import { Store } from './store.ts';
 
-/** What the address says behind `#`: a view, and what of it is shown. */
+/** The address after `#`: the name of a view, and that view's argument. */
 export interface Route {
   readonly view: string;
   readonly rest: string;

@@ -1,7 +1,7 @@
 import type { Client } from '@skerry/client';
 import { Store } from './store.ts';
 
-/** What became of the calls so far. */
+/** The results of the calls so far. */
 export interface Tally {
   readonly isRunning: boolean;
   readonly answered: number;
@@ -14,14 +14,14 @@ export interface Tally {
 }
 
 const callers = 8;
-/** Between two calls of a caller: a load that leaves the machine time for other things. */
+/** Each caller pauses between calls, which keeps the load light. */
 const restMs = 40;
 const keyCount = 1_000;
 const value = 'x'.repeat(1_000);
 const windowMs = 5_000;
 const tellEveryMs = 500;
 
-/** Writes keys all over a region, a few at once, until it is stopped, and counts. */
+/** Writes random keys concurrently until it is stopped, and counts the results. */
 export class Writer {
   readonly tally: Store<Tally> = new Store<Tally>({
     isRunning: false,

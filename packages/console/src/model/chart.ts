@@ -3,7 +3,7 @@ export interface Point {
   readonly y: number;
 }
 
-/** Places of `count` things on an ellipse that fills the box around the middle, the first at the top; two stand side by side. */
+/** Places `count` points on an ellipse, starting at the top. Two points are placed side by side. */
 export function around(
   count: number,
   { middle, rx, ry }: { readonly middle: Point; readonly rx: number; readonly ry: number },
@@ -11,7 +11,7 @@ export function around(
   if (count === 1) return [middle];
   const from = count === 2 ? Math.PI : -Math.PI / 2;
   const angles = Array.from({ length: count }, (_, i) => from + (2 * Math.PI * i) / count);
-  // Of an odd number none is at the bottom.
+  // With an odd count, no point is at the bottom, so the ellipse is stretched to fill its box.
   const lowest = count === 2 ? 1 : Math.max(...angles.map(Math.sin));
   return angles.map((angle) => ({
     x: middle.x + rx * Math.cos(angle),
@@ -19,7 +19,7 @@ export function around(
   }));
 }
 
-/** The line from `a` to `b` without what lies within `gap` of either. */
+/** The line from `a` to `b`, shortened by `gap` at both ends. */
 export function between(a: Point, b: Point, gap: number): readonly [Point, Point] {
   const length = Math.hypot(b.x - a.x, b.y - a.y);
   const part = Math.min(0.5, gap / length);

@@ -9,15 +9,15 @@ describe('what the console knows of the cluster', () => {
     const cluster = told(emptyCluster, { kind: 'answered', status: statusOf(shape, 'a-1'), isHost: true });
     expect(cluster.nodes.map(({ name }) => name)).toEqual(nodesOf(shape));
     expect(cluster.nodes.map(({ silentSinceMs }) => silentSinceMs)).toEqual([null, null, null, null]);
-    expect([cluster.host, cluster.guide, cluster.moved]).toEqual(['a-1', 'a-1', null]);
+    expect([cluster.host, cluster.guide]).toEqual(['a/a-1', 'a/a-1']);
   });
 
   test('goes on with another node of the region when the one that it asks falls silent, and stays there', () => {
     const moved = silence(clusterOf(shape), 'a-1');
-    expect([moved.guide, moved.moved]).toEqual(['a-2', { from: 'a-1', to: 'a-2' }]);
+    expect(moved.guide).toBe('a/a-2');
     const back = told(moved, { kind: 'answered', status: statusOf(shape, 'a-1'), isHost: true });
-    expect([back.guide, back.lostSinceMs]).toEqual(['a-2', null]);
-    expect(silence(clusterOf(shape), 'a-1', 'a-2', 'a-3').guide).toBe('b-1');
+    expect([back.guide, back.lostSinceMs]).toEqual(['a/a-2', null]);
+    expect(silence(clusterOf(shape), 'a-1', 'a-2', 'a-3').guide).toBe('b/b-1');
   });
 
   test('says since when nobody answers', () => {
@@ -25,9 +25,9 @@ describe('what the console knows of the cluster', () => {
     expect(lost.lostSinceMs).toBe(1_000);
     expect(told(lost, { kind: 'answered', status: statusOf(shape, 'b-1'), isHost: false })).toMatchObject({
       lostSinceMs: null,
-      guide: 'b-1',
+      guide: 'b/b-1',
     });
-    expect(told(emptyCluster, { kind: 'silent', node: null, atMs: 7 }).lostSinceMs).toBe(7);
+    expect(told(emptyCluster, { kind: 'silent', id: null, atMs: 7 }).lostSinceMs).toBe(7);
   });
 
   test('forgets a node that its own region no longer lists, whatever other regions have heard', () => {
@@ -42,6 +42,15 @@ describe('what the console knows of the cluster', () => {
     expect(isForTrying(emptyCluster)).toBe(false);
     expect(isForTrying(clusterOf(shape))).toBe(true);
     expect(isForTrying(clusterOf(shape, { 'b-1': { faultInjection: false } }))).toBe(false);
+  });
+
+  test('keeps nodes of different regions apart if they have the same name', () => {
+    const twins = ['a', 'b'].map((region) => ({ ...statusOf(shape, 'a-1'), region, node: 'n1', regions: [] }));
+    const cluster = twins.reduce(
+      (state, status) => told(state, { kind: 'answered', status, isHost: false }),
+      emptyCluster,
+    );
+    expect(cluster.nodes.map(({ id }) => id)).toEqual(['a/n1', 'b/n1']);
   });
 
   test('orders regions as people count', () => {

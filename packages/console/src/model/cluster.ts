@@ -1,81 +1,113 @@
-import type { NodeStatus } from './status.ts';
+import type { NodeEvent, NodeStatus } from './status.ts';
 
-/** A node, and what it said last. */
+/** A node and its last report. */
 export interface NodeFact {
+  /** `REGION/NAME`, because different regions can use the same node names. */
+  readonly id: string;
   readonly name: string;
   readonly region: string;
   readonly adminUrl: string;
   readonly clientUrl: string;
-  /** null: it has never answered. */
+  /** Null if the node has never responded to this page. */
   readonly status: NodeStatus | null;
-  /** Since when it gives no answer; null: it does, or was not asked yet. */
+  /** When the node stopped responding. Null if it responds, or was not polled yet. */
   readonly silentSinceMs: number | null;
+  /** Oldest first. The page keeps them when the node dies or restarts. */
+  readonly events: readonly NodeEvent[];
 }
 
-/** All that the console knows of the cluster. Made of events by {@link told}. */
+/** Everything that the console knows about the cluster. {@link told} builds it from poll results. */
 export interface Cluster {
-  /** By name, in order of regions and names. */
+  /** Sorted by region, then by name. */
   readonly nodes: readonly NodeFact[];
-  /** The node that served the page; null: nobody has answered yet. */
+  /** The id of the node that served the page. Null until a node responds. */
   readonly host: string | null;
-  /** The node whose view of the cluster counts, and through which orders go. */
+  /** The id of the node whose region the views show by default. */
   readonly guide: string | null;
-  /** The last change of the guide, for people; null: there was none. */
-  readonly moved: { readonly from: string; readonly to: string } | null;
-  /** Nobody answers, since then. */
+  /** When the last node stopped responding. Null while any node responds. */
   readonly lostSinceMs: number | null;
 }
 
 export type ClusterEvent =
-  /** `isHost`: at the address of the page itself. */
-  | { readonly kind: 'answered'; readonly status: NodeStatus; readonly isHost: boolean }
-  /** `node` null: the address of the page, before it was known whose it is. */
-  | { readonly kind: 'silent'; readonly node: string | null; readonly atMs: number };
+  /** `isHost`: the response came from the page's own address. `events` are those that are new since the last poll. */
+  | {
+      readonly kind: 'answered';
+      readonly status: NodeStatus;
+      readonly isHost: boolean;
+      readonly events?: readonly NodeEvent[];
+    }
+  /** `id` is null for the page's own address, until the console knows which node that is. */
+  | { readonly kind: 'silent'; readonly id: string | null; readonly atMs: number };
 
-export const emptyCluster: Cluster = { nodes: [], host: null, guide: null, moved: null, lostSinceMs: null };
+export const emptyCluster: Cluster = { nodes: [], host: null, guide: null, lostSinceMs: null };
+
+const eventsPerNodeMax = 500;
+
+export function idOf({ region, node }: Pick<NodeStatus, 'region' | 'node'>): string {
+  return `${region}/${node}`;
+}
 
 export function told(cluster: Cluster, event: ClusterEvent): Cluster {
   return event.kind === 'answered' ? answered(cluster, event) : silent(cluster, event);
 }
 
-function answered(cluster: Cluster, { status, isHost }: Extract<ClusterEvent, { kind: 'answered' }>): Cluster {
-  const heard = new Map(cluster.nodes.map((node) => [node.name, node]));
-  // Of its own region a node knows the members; of others it knows what these have told, which may be older.
-  const self = status.regions.find(({ state }) => state === 'self');
-  const names = new Set(self?.nodes.map(({ node }) => node));
-  if (names.size > 0) for (const node of cluster.nodes) if (isGone(node, status, names)) heard.delete(node.name);
-  for (const { region, state, nodes } of status.regions) {
-    for (const { node: name, adminUrl, clientUrl } of state === 'evicted' ? [] : nodes) {
-      const known = heard.get(name);
-      if (known !== undefined && state !== 'self') continue;
-      heard.set(name, { status: null, silentSinceMs: null, ...known, name, region, adminUrl, clientUrl });
-    }
-  }
-  const own = heard.get(status.node);
-  heard.set(status.node, {
+function answered(
+  cluster: Cluster,
+  { status, isHost, events = [] }: Extract<ClusterEvent, { kind: 'answered' }>,
+): Cluster {
+  const id = idOf(status);
+  const known = withMembers(cluster.nodes, status);
+  const own = known.get(id);
+  known.set(id, {
+    id,
     name: status.node,
     region: status.region,
     adminUrl: own?.adminUrl ?? '',
     clientUrl: own?.clientUrl ?? '',
     status,
     silentSinceMs: null,
+    events: events.length === 0 ? (own?.events ?? []) : [...(own?.events ?? []), ...events].slice(-eventsPerNodeMax),
   });
-  const host = isHost ? status.node : cluster.host;
-  const guide = cluster.guide ?? status.node;
-  const nodes = [...heard.values()].toSorted(
-    (a, b) => compareNames(a.region, b.region) || compareNames(a.name, b.name),
-  );
-  return guided({ ...cluster, nodes, host, guide, lostSinceMs: null });
+  const all = [...known.values()];
+  const evicted = evictedRegions(all);
+  const nodes = all
+    .filter((node) => answers(node) || !evicted.includes(node.region))
+    .toSorted((a, b) => compareNames(a.region, b.region) || compareNames(a.name, b.name));
+  return guided({ ...cluster, nodes, host: isHost ? id : cluster.host, guide: cluster.guide ?? id, lostSinceMs: null });
 }
 
-function isGone(node: NodeFact, status: NodeStatus, members: ReadonlySet<string>): boolean {
-  return node.region === status.region && node.name !== status.node && !members.has(node.name);
+/** A node is the authority on its own region's members. Its lists of other regions may be older, and count only if those are silent. */
+function withMembers(nodes: readonly NodeFact[], status: NodeStatus): Map<string, NodeFact> {
+  const known = new Map(nodes.map((node) => [node.id, node]));
+  for (const { region, state, nodes: members } of status.regions) {
+    if (state === 'evicted' || members.length === 0) continue;
+    const ofRegion = nodes.filter((node) => node.region === region);
+    if (state !== 'self' && ofRegion.some(answers)) continue;
+    for (const { id, name } of state === 'self' ? ofRegion : []) {
+      if (name !== status.node && !members.some(({ node }) => node === name)) known.delete(id);
+    }
+    for (const { node: name, adminUrl, clientUrl } of members) {
+      const id = idOf({ region, node: name });
+      known.set(id, {
+        status: null,
+        silentSinceMs: null,
+        events: [],
+        ...known.get(id),
+        id,
+        name,
+        region,
+        adminUrl,
+        clientUrl,
+      });
+    }
+  }
+  return known;
 }
 
-function silent(cluster: Cluster, { node, atMs }: Extract<ClusterEvent, { kind: 'silent' }>): Cluster {
-  if (node === null) return { ...cluster, lostSinceMs: cluster.lostSinceMs ?? atMs };
-  const nodes = cluster.nodes.map((fact) =>
-    fact.name === node ? { ...fact, silentSinceMs: fact.silentSinceMs ?? atMs } : fact,
+function silent(cluster: Cluster, { id, atMs }: Extract<ClusterEvent, { kind: 'silent' }>): Cluster {
+  if (id === null) return { ...cluster, lostSinceMs: cluster.lostSinceMs ?? atMs };
+  const nodes = cluster.nodes.map((node) =>
+    node.id === id ? { ...node, silentSinceMs: node.silentSinceMs ?? atMs } : node,
   );
   const next = guided({ ...cluster, nodes });
   return nodes.some(answers) ? next : { ...next, lostSinceMs: cluster.lostSinceMs ?? atMs };
@@ -85,32 +117,44 @@ export function answers({ status, silentSinceMs }: NodeFact): boolean {
   return status !== null && silentSinceMs === null;
 }
 
-/** Where the guide is silent, another node takes its place: one of its region if there is one. */
+/** The current reports of these nodes. The last report of a node that no longer responds is left out. */
+export function statusesOf(nodes: readonly NodeFact[]): NodeStatus[] {
+  return nodes.filter(answers).flatMap(({ status }) => status ?? []);
+}
+
+/** The regions that every responding node of the other regions reports as evicted. */
+export function evictedRegions(nodes: readonly NodeFact[]): string[] {
+  const reports = statusesOf(nodes).flatMap(({ regions }) => regions);
+  const evicted = new Set(reports.filter(({ state }) => state === 'evicted').map(({ region }) => region));
+  for (const { region, state } of reports) if (state === 'up' || state === 'down') evicted.delete(region);
+  return [...evicted].toSorted(compareNames);
+}
+
+/** Replaces a silent guide with another node, from the same region if possible. */
 function guided(cluster: Cluster): Cluster {
-  const guide = cluster.nodes.find(({ name }) => name === cluster.guide);
+  const guide = cluster.nodes.find(({ id }) => id === cluster.guide);
   if (guide !== undefined && answers(guide)) return cluster;
   const others = cluster.nodes.filter(answers);
   const next = others.find(({ region }) => region === guide?.region) ?? others[0];
   if (next === undefined) return cluster;
-  const moved = cluster.guide === null ? null : { from: cluster.guide, to: next.name };
-  return { ...cluster, guide: next.name, moved };
+  return { ...cluster, guide: next.id };
 }
 
-/** The status that counts for what concerns the whole cluster; null: there is none yet. */
+/** The guide's last report. Null until a node responds. */
 export function guideOf({ nodes, guide }: Cluster): NodeStatus | null {
-  return nodes.find(({ name }) => name === guide)?.status ?? null;
+  return nodes.find(({ id }) => id === guide)?.status ?? null;
 }
 
-/** The regions that take part, in order. */
+/** The regions that have known nodes, in order. */
 export function regionNames(cluster: Cluster): string[] {
   return [...new Set(cluster.nodes.map(({ region }) => region))];
 }
 
-/** Every node was started with fault injection: a cluster to play with. */
+/** True if every node was started with fault injection. */
 export function isForTrying(cluster: Cluster): boolean {
   const statuses = cluster.nodes.flatMap(({ status }) => status ?? []);
   return statuses.length > 0 && statuses.every(({ faultInjection }) => faultInjection === true);
 }
 
-/** `region-2` before `region-10`. One for all: `localeCompare` makes a new one for each comparison. */
+/** Sorts `region-2` before `region-10`. The collator is shared, because `localeCompare` creates one for each comparison. */
 export const compareNames: (a: string, b: string) => number = new Intl.Collator('en', { numeric: true }).compare;

@@ -1,4 +1,4 @@
-/** What stands directly below a prefix: a key, or a folder of keys that go on behind the next `/`. */
+/** A direct child of a prefix: a key, or a group of keys that continue after the next `/`. */
 export type Child =
   | { readonly kind: 'key'; readonly path: string }
   | { readonly kind: 'folder'; readonly path: string };

@@ -1,80 +1,137 @@
-import { answers, type Cluster, type NodeFact, regionNames } from './cluster.ts';
-import type { PartitionStatus } from './status.ts';
+import { answers, type Cluster, compareNames, type NodeFact, regionNames, statusesOf } from './cluster.ts';
+import type { NodeStatus, PartitionStatus, RegionStatus } from './status.ts';
 
-/** A partition of a region, as its nodes together tell. */
+/** A partition of a region, combined from the reports of its nodes. */
 export interface PartitionView {
   readonly partition: number;
-  /** null: nobody who can speak for a majority names one. */
+  /** Null if no node with a quorum names a leader. */
   readonly leader: string | null;
   readonly term: number;
   readonly commit: number;
   readonly voters: readonly string[];
-  /** Who is being sent the data, and has no vote yet. */
   readonly learners: readonly string[];
-  /** Quorum-less writes that wait for the majority, on the node that holds most of them. */
+  /** Quorum-less writes that await promotion, on the node that has the most. */
   readonly pending: number;
-  /** Of each node that answers, how far it is. */
+  /** The progress of each responding node. */
   readonly copies: readonly { readonly node: string; readonly applied: number; readonly role: string }[];
+}
+
+/** `hidden`: the node does not respond to this browser, but nothing suggests that it is down. */
+export type Presence = 'connecting' | 'up' | 'hidden' | 'down';
+
+export interface NodeView extends NodeFact {
+  readonly presence: Presence;
 }
 
 export interface RegionView {
   readonly name: string;
-  readonly nodes: readonly NodeFact[];
+  readonly nodes: readonly NodeView[];
   readonly partitions: readonly PartitionView[];
+  /** `up` and `leaderless` both mean that some of its nodes respond. */
+  readonly state: Presence | 'leaderless';
+  /** False if the region started empty and has not caught up with another region. */
+  readonly isSynchronized: boolean;
 }
 
-/** The way of changes from one region to another, as the receiving one sees it. */
+/** Replication in one direction. Every figure is null when it is unknown. */
 export interface LinkView {
   readonly from: string;
   readonly to: string;
-  /** `cut`: by fault injection. `unknown`: no node of the receiving region answers. */
-  readonly state: 'up' | 'down' | 'cut' | 'unknown';
-  /** Changes that `to` has not applied, as far as it knows. */
-  readonly operations: number;
-  readonly seconds: number;
-  /** The clock of `from` against that of `to`; null: not measured. */
+  /** `cut` is caused by fault injection. */
+  readonly state: 'up' | 'down' | 'cut' | 'evicted' | 'unknown';
+  /** The writes of `from` that `to` has not confirmed, and the age of the oldest. */
+  readonly unconfirmed: number | null;
+  readonly oldestSeconds: number | null;
+  /** How far the clock of `from` is ahead of the clock of `to`. */
   readonly clockSeconds: number | null;
 }
 
+/** Includes configured regions whose nodes are not known yet, and leaves out evicted regions that do not respond. */
 export function regionsOf(cluster: Cluster): RegionView[] {
-  return regionNames(cluster).map((name) => {
-    const nodes = cluster.nodes.filter(({ region }) => region === name);
-    return { name, nodes, partitions: partitionsOf(nodes) };
-  });
+  const reports = statusesOf(cluster.nodes).flatMap(({ regions }) => regions);
+  const named = reports.filter(({ state }) => state !== 'evicted').map(({ region }) => region);
+  return [...new Set([...regionNames(cluster), ...named])]
+    .toSorted(compareNames)
+    .map((name) => regionOf(cluster, name));
 }
 
-function partitionsOf(nodes: readonly NodeFact[]): PartitionView[] {
-  const said = new Map<number, { readonly node: string; readonly status: PartitionStatus }[]>();
-  for (const { name, status } of nodes.filter(answers)) {
-    for (const partition of status?.partitions ?? []) {
-      const list = said.get(partition.partition) ?? [];
-      said.set(partition.partition, [...list, { node: name, status: partition }]);
-    }
+function regionOf(cluster: Cluster, name: string): RegionView {
+  const members = cluster.nodes.filter(({ region }) => region === name);
+  const statuses = statusesOf(members);
+  const partitions = partitionsOf(statuses);
+  const hasLeaders = partitions.length > 0 && partitions.every(({ leader }) => leader !== null);
+  const state = statuses.length === 0 ? silentState(cluster, name) : hasLeaders ? 'up' : 'leaderless';
+  const connected = new Set(statuses.flatMap(({ connectedPeers }) => connectedPeers));
+  const presenceOf = (node: NodeFact): Presence => {
+    if (answers(node)) return 'up';
+    if (node.silentSinceMs === null || state === 'connecting') return 'connecting';
+    return connected.has(node.name) || state === 'hidden' ? 'hidden' : 'down';
+  };
+  const isSynchronized = reportOf(reporterOf(members), name)?.synchronized !== false;
+  return {
+    name,
+    nodes: members.map((node) => ({ ...node, presence: presenceOf(node) })),
+    partitions,
+    state,
+    isSynchronized,
+  };
+}
+
+/** Decides between a dead region and a region that only this browser cannot reach. */
+function silentState(cluster: Cluster, name: string): Exclude<Presence, 'up'> {
+  const members = cluster.nodes.filter(({ region }) => region === name);
+  if (members.some(({ silentSinceMs }) => silentSinceMs === null)) return 'connecting';
+  // A node without a quorum, or without NATS, reports every other region as down.
+  const witnesses = statusesOf(cluster.nodes).filter((status) => hasQuorum(status) && status.nats?.connected !== false);
+  const states = witnesses.map((status) => reportOf(status, name)?.state);
+  if (states.includes('up')) return 'hidden';
+  return states.includes('down') || members.some(({ status }) => status !== null) ? 'down' : 'hidden';
+}
+
+export function hasQuorum({ partitions }: NodeStatus): boolean {
+  return partitions.length > 0 && partitions.every(({ quorum }) => quorum);
+}
+
+/** The node whose report stands for its region: the leader of partition 0 if it responds, and otherwise a node with a quorum. */
+export function reporterOf(nodes: readonly NodeFact[]): NodeStatus | undefined {
+  const statuses = statusesOf(nodes);
+  const withQuorum = statuses.filter(hasQuorum);
+  return withQuorum.find(({ partitions }) => partitions[0]?.role === 'leader') ?? withQuorum[0] ?? statuses[0];
+}
+
+function reportOf(status: NodeStatus | undefined, region: string): RegionStatus | undefined {
+  return status?.regions.find((report) => report.region === region);
+}
+
+function partitionsOf(nodes: readonly NodeStatus[]): PartitionView[] {
+  const reports = new Map<number, { readonly node: string; readonly status: PartitionStatus }[]>();
+  for (const { node, partitions } of nodes) {
+    for (const status of partitions)
+      reports.set(status.partition, [...(reports.get(status.partition) ?? []), { node, status }]);
   }
-  return [...said]
+  return [...reports]
     .toSorted(([a], [b]) => a - b)
     .map(([partition, copies]) => {
-      // A node that was cut off goes on naming the leader that it knew. The latest term knows better.
-      const withQuorum = copies.filter(({ status }) => status.quorum && status.leader !== null);
-      // Of one term its leader knows best, and who does not hold the partition knows it from hearsay.
-      const newest = withQuorum.toSorted(
-        (a, b) => b.status.term - a.status.term || hearsay(a.status) - hearsay(b.status),
-      )[0]?.status;
-      const statuses = copies.map(({ status }) => status);
+      // A partitioned node keeps naming the leader that it last knew, so the latest term wins.
+      const statuses = copies
+        .map(({ status }) => status)
+        .toSorted((a, b) => b.term - a.term || distance(a) - distance(b));
+      const led = statuses.find(({ quorum, leader }) => quorum && leader !== null);
       return {
         partition,
-        leader: newest?.leader ?? null,
+        leader: led?.leader ?? null,
         term: Math.max(...statuses.map(({ term }) => term)),
         commit: Math.max(...statuses.map(({ commit }) => commit)),
-        voters: (newest ?? statuses[0])?.voters ?? [],
-        learners: (newest ?? statuses[0])?.learners ?? [],
+        voters: (led ?? statuses[0])?.voters ?? [],
+        learners: (led ?? statuses[0])?.learners ?? [],
         pending: Math.max(...statuses.map(({ pending }) => pending)),
         copies: copies.map(({ node, status }) => ({ node, applied: status.applied, role: status.role })),
       };
     });
 }
 
-function hearsay({ role }: PartitionStatus): number {
+/** Within one term, the leader's report is the most current, and that of a node without a replica the least. */
+function distance({ role }: PartitionStatus): number {
   return role === 'leader' ? 0 : role === 'elsewhere' ? 2 : 1;
 }
 
@@ -83,28 +140,69 @@ export function ledBy({ partitions }: RegionView, node: string): number {
   return partitions.filter(({ leader }) => leader === node).length;
 }
 
-export function linksOf(cluster: Cluster): LinkView[] {
-  const names = regionNames(cluster);
-  return names.flatMap((to) => names.filter((from) => from !== to).map((from) => linkOf(cluster, { from, to })));
+/** The fewest voters, over all partitions, beyond those that a quorum needs. Negative if a partition has too few. */
+export function spareVoters(
+  { nodes, partitions }: RegionView,
+  counts: (node: NodeView, partition: PartitionView) => boolean,
+): number {
+  const spare = partitions.map((partition) => {
+    const { voters } = partition;
+    return (
+      nodes.filter((node) => voters.includes(node.name) && counts(node, partition)).length - majorityOf(voters.length)
+    );
+  });
+  return spare.length === 0 ? -1 : Math.min(...spare);
 }
 
-function linkOf(cluster: Cluster, { from, to }: { readonly from: string; readonly to: string }): LinkView {
-  const receivers = cluster.nodes.filter((node) => node.region === to && answers(node));
-  // The leader of the first partition keeps the account; others hear of it from it.
-  const teller = receivers.find(({ status }) => status?.partitions[0]?.role === 'leader') ?? receivers[0];
-  const seen = teller?.status?.regions.find(({ region }) => region === from);
-  const unknown = { from, to, state: 'unknown', operations: 0, seconds: 0, clockSeconds: null } as const;
-  if (seen === undefined) return unknown;
-  const senders = cluster.nodes.filter((node) => node.region === from && answers(node));
+export function majorityOf(count: number): number {
+  return Math.floor(count / 2) + 1;
+}
+
+export function isRunning({ presence, status }: NodeView): boolean {
+  return presence === 'up' ? typeof status?.notReady !== 'string' : presence !== 'down';
+}
+
+/** How many more nodes can fail, whichever they are, before a partition loses its quorum. Null if the region cannot be observed. */
+export function toleratedFailures(region: RegionView): number | null {
+  if (region.state === 'hidden' || region.state === 'connecting') return null;
+  const statuses = statusesOf(region.nodes);
+  const spare = spareVoters(region, (node, { leader }) => {
+    if (!isRunning(node) || (node.presence === 'up' && node.status?.storageFull === true)) return false;
+    const peers = statuses.find((status) => status.node === leader)?.connectedPeers;
+    return node.name === leader || peers === undefined || peers.includes(node.name);
+  });
+  return Math.max(0, spare);
+}
+
+export function linksOf(regions: readonly RegionView[]): LinkView[] {
+  return regions.flatMap((from) => regions.filter((to) => to !== from).map((to) => linkOf(from, to)));
+}
+
+function linkOf(from: RegionView, to: RegionView): LinkView {
+  const outbound = reportOf(reporterOf(from.nodes), to.name);
+  const inbound = reportOf(reporterOf(to.nodes), from.name);
   const isCut =
-    receivers.some(({ status }) => status?.cutRegions.includes(from) === true) ||
-    senders.some(({ status }) => status?.cutRegions.includes(to) === true);
+    statusesOf(to.nodes).some(({ cutRegions }) => cutRegions.includes(from.name)) ||
+    statusesOf(from.nodes).some(({ cutRegions }) => cutRegions.includes(to.name));
+  const reported = (inbound ?? outbound)?.state ?? 'self';
+  const isDead = from.state === 'down' || to.state === 'down';
+  const state = reported === 'self' ? 'unknown' : reported !== 'evicted' && isCut && !isDead ? 'cut' : reported;
+  const seconds = (ms: number | null = null): number | null => (ms === null ? null : ms / 1_000);
   return {
-    from,
-    to,
-    state: isCut ? 'cut' : seen.state === 'down' ? 'down' : 'up',
-    operations: seen.partitions.reduce((sum, { head, applied }) => sum + Math.max(0, head - applied), 0),
-    seconds: Math.max(0, ...seen.partitions.map(({ lagMs }) => lagMs)) / 1_000,
-    clockSeconds: seen.clockOffsetMs === null ? null : seen.clockOffsetMs / 1_000,
+    from: from.name,
+    to: to.name,
+    state,
+    unconfirmed: outbound?.unconfirmed?.writes ?? null,
+    oldestSeconds: seconds(outbound?.unconfirmed?.oldestMs),
+    clockSeconds: state === 'up' ? seconds(inbound?.clockOffsetMs) : null,
   };
+}
+
+export function isBroken({ state }: LinkView): boolean {
+  return state === 'down' || state === 'cut' || state === 'evicted';
+}
+
+/** Both directions between two regions. */
+export function linksBetween(links: readonly LinkView[], a: string, b: string): LinkView[] {
+  return links.filter(({ from, to }) => (from === a && to === b) || (from === b && to === a));
 }

@@ -1,9 +1,9 @@
 import type { RegionView } from './map.ts';
 
-/** What a node does for a partition. `learns`: it is being sent the data, and has no vote yet. */
+/** A node's role in a partition. A learner receives the data and does not vote yet. */
 export type Part = 'leads' | 'follows' | 'learns' | 'none';
 
-/** What a node has of its region. */
+/** The replicas that one node hosts. */
 export interface Share {
   readonly node: string;
   /** Of each partition, in order. */

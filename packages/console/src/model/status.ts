@@ -1,4 +1,4 @@
-/** What the console reads of a node's `/status`. Older nodes leave some of it out. */
+/** The fields of a node's `/status` that the console reads. Nodes of earlier versions omit the optional ones. */
 export interface NodeStatus {
   readonly node: string;
   readonly region: string;
@@ -7,9 +7,9 @@ export interface NodeStatus {
   readonly uptimeSeconds: number;
   readonly stopping: boolean;
   readonly notReady?: string | null;
-  /** What others than its machine may do there without being asked who they are; null: nothing. */
+  /** Why the node is insecure on the network, or null if it is not. */
   readonly exposed?: string | null;
-  /** Of its region. */
+  /** Problems with partition placement in the node's region, and the link error. */
   readonly warnings?: readonly { readonly what: string; readonly todo: string }[];
   readonly clients: number;
   readonly connectedPeers: readonly string[];
@@ -20,6 +20,46 @@ export interface NodeStatus {
   readonly storagePendingMs: number;
   readonly partitions: readonly PartitionStatus[];
   readonly regions: readonly RegionStatus[];
+  readonly link?: 'direct' | 'nats';
+  /** Null if the links between regions do not use NATS. */
+  readonly nats?: { readonly servers: readonly string[]; readonly connected: boolean } | null;
+  /** Why connecting to NATS fails, or which permission is missing. `warnings` repeats it. */
+  readonly linkError?: string | null;
+  readonly votingRegions?: VotingRegions | null;
+  /** The newest entry of `/admin/events`. Ids start again in each run of the process. */
+  readonly lastEvent?: { readonly run: string; readonly id: number };
+}
+
+export interface VotingRegions {
+  readonly version: number;
+  /** `counts` is false while an added, rebuilt or restored region catches up. */
+  readonly voters: readonly { readonly region: string; readonly counts: boolean }[];
+  /** Why the voters differ from the cluster's regions, or null if they do not. */
+  readonly pending: string | null;
+}
+
+/** An entry of a node's `/admin/events`. */
+export interface NodeEvent {
+  readonly kind:
+    | 'started'
+    | 'elected'
+    | 'member'
+    | 'voters'
+    | 'nodeDown'
+    | 'regionDown'
+    | 'evicted'
+    | 'noQuorum'
+    | 'natsDown'
+    | 'diskFull'
+    | 'diskStalled';
+  /** A node or a region. It is empty if the event concerns the reporting node. */
+  readonly subject: string;
+  /** Whether the condition began or ended. */
+  readonly active?: boolean;
+  readonly partitions?: readonly number[];
+  readonly regions?: readonly string[];
+  /** On the browser's clock. */
+  readonly atMs: number;
 }
 
 export interface PartitionStatus {
@@ -40,14 +80,11 @@ export interface RegionStatus {
   readonly region: string;
   readonly state: 'self' | 'up' | 'down' | 'evicted';
   readonly nodes: readonly NodeAddress[];
-  readonly partitions: readonly {
-    readonly partition: number;
-    readonly head: number;
-    readonly applied: number;
-    readonly lagMs: number;
-    readonly unacknowledged: number;
-  }[];
   readonly clockOffsetMs: number | null;
+  /** The reporting region's writes that this region has not confirmed. Null means unknown. */
+  readonly unconfirmed?: { readonly writes: number | null; readonly oldestMs: number | null };
+  /** Only for `self`. */
+  readonly synchronized?: boolean;
 }
 
 export interface NodeAddress {

@@ -1,5 +1,5 @@
 import type { Conflict, View } from '@skerry/client';
-import { lineOf, typeNames } from './views.ts';
+import { lineOf, typeNameOf } from './views.ts';
 
 type Record = Conflict<Uint8Array>;
 
@@ -23,7 +23,7 @@ export function storyOf(record: Record): Story {
 }
 
 function describe(view: View<Uint8Array> | null, none: string): string {
-  return view === null ? none : `the ${typeNames[view.type]} “${lineOf(view).slice(0, 200)}”`;
+  return view === null ? none : `the ${typeNameOf(view)} “${lineOf(view).slice(0, 200)}”`;
 }
 
 function whyOf(record: Record): string {

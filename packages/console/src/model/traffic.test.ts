@@ -1,5 +1,14 @@
 import { expect, test } from 'vitest';
-import { callsPerSecond, lagSeconds, promotions, slowCalls, type NodeHistory, type Sample } from './traffic.ts';
+import {
+  callsPerSecond,
+  elections,
+  errorsPerSecond,
+  promotions,
+  slowCalls,
+  unconfirmed,
+  type NodeHistory,
+  type Sample,
+} from './traffic.ts';
 
 const nowMs = 1_000_000_000;
 
@@ -12,7 +21,6 @@ function sample(ago: number, change: Partial<Sample> = {}): Sample {
     settled: 0,
     pending: 0,
     conflicts: 0,
-    lag: {},
     disk,
     ...change,
   };
@@ -47,15 +55,30 @@ test('what is older than a quarter of an hour is left out', () => {
   expect([times.length, times.at(-1), series]).toEqual([180, nowMs / 1_000, []]);
 });
 
-test('the worst node speaks for latency and lag', () => {
+test('the latency is that of the slowest node', () => {
   const slow = (highMs: number): Partial<Sample> => ({ latencies: { writes: { medianMs: 1, highMs } } });
   expect(ends(slowCalls([node('a1', sample(0, slow(3))), node('a2', sample(0, slow(9)))], nowMs))).toEqual([
     ['writes', null, null, 9],
   ]);
-  const behind = (seconds: number): Partial<Sample> => ({ lag: { b: { operations: 1, seconds } } });
-  expect(ends(lagSeconds([node('a1', sample(0, behind(2))), node('a2', sample(0, behind(1)))], nowMs))).toEqual([
-    ['b → a', null, null, 2],
+});
+
+test('unconfirmed writes that no node knows are a gap, and not zero', () => {
+  const of = (writes: number | null): Partial<Sample> => ({ unconfirmed: { b: { writes, seconds: null } } });
+  const nodes = [
+    node('a1', sample(1, of(7)), sample(0, of(null))),
+    node('a2', sample(1, of(null)), sample(0, of(null))),
+  ];
+  expect(ends(unconfirmed('writes')(nodes, nowMs))).toEqual([['a → b', null, 7, null]]);
+});
+
+test('errors and elections are summed over nodes, and a 0.2 node adds nothing', () => {
+  const samples = [sample(1, { errors: {}, elections: 1 }), sample(0, { errors: { NO_LEADER: 10 }, elections: 3 })];
+  const nodes = [node('a1', ...samples), node('a2', ...samples), node('b1', sample(1), sample(0))];
+  expect(ends(errorsPerSecond(nodes, nowMs))).toEqual([
+    ['all errors', null, null, 4],
+    ['NO_LEADER', null, null, 4],
   ]);
+  expect(ends(elections(nodes, nowMs))).toEqual([['a', null, null, 4]]);
 });
 
 test('quorum-less writes are not counted once for each node', () => {

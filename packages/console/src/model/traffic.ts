@@ -8,7 +8,10 @@ export interface Sample {
   readonly settled: number;
   readonly pending: number;
   readonly conflicts: number;
-  readonly lag: Readonly<Record<string, { readonly operations: number; readonly seconds: number }>>;
+  /** Nodes of 0.2 omit these three. */
+  readonly errors?: Readonly<Record<string, number>>;
+  readonly elections?: number;
+  readonly unconfirmed?: Readonly<Record<string, { readonly writes: number | null; readonly seconds: number | null }>>;
   readonly disk: { readonly writtenBytes: number; readonly lastSyncMs: number; readonly usedBytes: number };
 }
 
@@ -33,7 +36,7 @@ export interface ChartData {
 const stepMs = 5_000;
 const steps = 180;
 
-/** What people call the operations of the protocol; others are counted together. */
+/** The chart's names for protocol operations. All others count as "other". */
 const calls: Readonly<Record<string, string>> = {
   get: 'get',
   read: 'get',
@@ -48,19 +51,19 @@ const calls: Readonly<Record<string, string>> = {
 
 interface Look {
   readonly sample: Sample;
-  /** null: it is the first one. */
+  /** Null for the node's first sample. */
   readonly previous: Sample | null;
   readonly from: NodeHistory;
 }
 
-type Of = (look: Look) => Iterable<readonly [label: string, value: number]>;
+type Of = (look: Look) => Iterable<readonly [label: string, value: number | null]>;
 
-/** The newest value of a line; null: nothing is known. The step that is going on may not have been told yet. */
+/** The newest value of a series, or null if it is unknown. The sample of the current step may not have arrived yet. */
 export function latestOf({ values }: Series): number | null {
   return values.slice(-3).findLast((value) => value !== null) ?? null;
 }
 
-/** The last quarter of an hour before `nowMs`, nodes taken together by `join`. */
+/** The 15 minutes before `nowMs`. `join` combines the values of several nodes. */
 function chart(
   nodes: readonly NodeHistory[],
   nowMs: number,
@@ -75,7 +78,7 @@ function chart(
       for (const [label, value] of of({ sample, previous: from.samples[i - 1] ?? null, from })) {
         const line = lines.get(label) ?? Array.from<null>({ length: steps }).fill(null);
         const there = line[at] ?? null;
-        line[at] = there === null ? value : join(there, value);
+        line[at] = there === null || value === null ? (there ?? value) : join(there, value);
         lines.set(label, line);
       }
     });
@@ -88,9 +91,13 @@ function chart(
 
 const sum = (a: number, b: number): number => a + b;
 
-/** How much a total grew per second. A node that was started anew counts from 0. */
+/** How much a total grew. A restarted node counts from 0. */
+function growth(now: number, before: number): number {
+  return now >= before ? now - before : now;
+}
+
 function rate(now: number, before: number, [sample, previous]: readonly [Sample, Sample]): number {
-  return (now >= before ? now - before : now) / ((sample.atMs - previous.atMs) / 1_000);
+  return growth(now, before) / ((sample.atMs - previous.atMs) / 1_000);
 }
 
 export function callsPerSecond(nodes: readonly NodeHistory[], nowMs: number): ChartData {
@@ -106,20 +113,43 @@ export function callsPerSecond(nodes: readonly NodeHistory[], nowMs: number): Ch
   return chart(nodes, nowMs, { of, join: sum });
 }
 
-/** Of each kind of call, what the slowest hundredth took longer than, on the node where that was worst. */
+/** The p99 latency of each kind of call, on the slowest node. */
 export function slowCalls(nodes: readonly NodeHistory[], nowMs: number): ChartData {
   const of: Of = ({ sample }) => Object.entries(sample.latencies).map(([kind, { highMs }]) => [kind, highMs] as const);
   return chart(nodes, nowMs, { of, join: Math.max });
 }
 
-/** By pair of regions, in seconds. */
-export function lagSeconds(nodes: readonly NodeHistory[], nowMs: number): ChartData {
-  const of: Of = ({ sample, from }) =>
-    Object.entries(sample.lag).map(([region, { seconds }]) => [`${region} → ${from.region}`, seconds] as const);
-  return chart(nodes, nowMs, { of, join: Math.max });
+/** Error responses per second, by code. */
+export function errorsPerSecond(nodes: readonly NodeHistory[], nowMs: number): ChartData {
+  const of: Of = ({ sample, previous }) => {
+    if (previous === null || sample.errors === undefined) return [];
+    const rates = Object.entries(sample.errors).map(
+      ([code, count]) => [code, rate(count, previous.errors?.[code] ?? 0, [sample, previous])] as const,
+    );
+    return [['all errors', rates.reduce((total, [, value]) => total + value, 0)], ...rates];
+  };
+  return chart(nodes, nowMs, { of, join: sum });
 }
 
-/** Quorum-less writes that became part of the committed state, and those that wait for that. */
+/** Leader elections in each step, by region. */
+export function elections(nodes: readonly NodeHistory[], nowMs: number): ChartData {
+  const of: Of = ({ sample, previous, from }) =>
+    previous === null || sample.elections === undefined
+      ? []
+      : [[from.region, growth(sample.elections, previous.elections ?? 0)]];
+  return chart(nodes, nowMs, { of, join: sum });
+}
+
+/** The number of unconfirmed writes, or the age of the oldest, by pair of regions. */
+export function unconfirmed(figure: 'writes' | 'seconds'): (nodes: readonly NodeHistory[], nowMs: number) => ChartData {
+  const of: Of = ({ sample, from }) =>
+    Object.entries(sample.unconfirmed ?? {}).map(
+      ([to, figures]) => [`${from.region} → ${to}`, figures[figure]] as const,
+    );
+  return (nodes, nowMs) => chart(nodes, nowMs, { of, join: Math.max });
+}
+
+/** Quorum-less writes that were settled, and those that are pending. */
 export function promotions(nodes: readonly NodeHistory[], nowMs: number): ChartData {
   const of: Of = ({ sample, previous }) => [
     ['pending', sample.pending] as const,
@@ -127,7 +157,7 @@ export function promotions(nodes: readonly NodeHistory[], nowMs: number): ChartD
       ? []
       : [['settled per second', rate(sample.settled, previous.settled, [sample, previous])] as const]),
   ];
-  // Every node of a region settles the same ones.
+  // Every node of a region settles the same writes.
   return chart(nodes, nowMs, { of, join: Math.max });
 }
 

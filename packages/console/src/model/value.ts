@@ -1,7 +1,7 @@
-/** Bytes as what they are. */
+/** A value, classified as text, JSON or binary data. */
 export type Content =
   | { readonly kind: 'text'; readonly text: string; readonly bytes: number }
-  /** `pretty`: the same in lines. Left as it is where numbers or repeated names would not come back as they were. */
+  /** `pretty` is indented, unless reformatting would change a number or drop a duplicate key. */
   | { readonly kind: 'json'; readonly text: string; readonly pretty: string; readonly bytes: number }
   | { readonly kind: 'binary'; readonly data: Uint8Array; readonly bytes: number };
 
@@ -17,7 +17,7 @@ export function contentOf(data: Uint8Array): Content {
   return pretty === null ? { kind: 'text', text, bytes } : { kind: 'json', text, pretty, bytes };
 }
 
-/** null: not an object or a list of JSON. */
+/** Returns null unless the text is a JSON object or array. */
 export function prettyJson(text: string): string | null {
   if (!/^\s*[[{]/.test(text)) return null;
   try {
@@ -29,12 +29,12 @@ export function prettyJson(text: string): string | null {
   }
 }
 
-/** Without the spaces between its parts. */
+/** Removes the whitespace outside of strings. */
 function squeezed(json: string): string {
   return json.replaceAll(/("(?:[^"\\]|\\.)*")|\s+/g, '$1');
 }
 
-/** What can be written in a text field comes back changed from one where line ends are of two kinds, or old. */
+/** A text field normalizes newlines, so text with mixed newlines cannot be edited without changing them. */
 export function lineEndsOf(text: string): 'unix' | 'windows' | 'mixed' {
   const windows = text.match(/\r\n/g)?.length ?? 0;
   const returns = text.match(/\r/g)?.length ?? 0;

@@ -30,7 +30,12 @@ function textOf(data: Uint8Array): string {
       : content.text;
 }
 
-export const typeNames: Readonly<Record<View['type'], string>> = {
+/** The client presents a bounded counter as a counter, and puts its real type in `actual`. */
+export function typeNameOf(view: View<Uint8Array>): string {
+  return view.actual?.type === 'boundedCounter' ? 'bounded counter' : typeNames[view.type];
+}
+
+const typeNames: Readonly<Record<View['type'], string>> = {
   register: 'register',
   multiRegister: 'multi-value register',
   counter: 'counter',
@@ -39,7 +44,7 @@ export const typeNames: Readonly<Record<View['type'], string>> = {
   document: 'document',
 };
 
-/** An entry of a listing names the value of a register apart from all others. */
+/** A listing has a register's value in `value`, and every other type in `view`. */
 export function viewOf(
   entry: { readonly value: Uint8Array | null; readonly view?: View<Uint8Array> } | null,
 ): View<Uint8Array> | null {

@@ -1,4 +1,4 @@
-/** A piece of text, or a character that does not show or that moves others about, by its name. */
+/** A run of text, or the name of an invisible or bidirectional control character. */
 export type Piece = { readonly text: string } | { readonly mark: string; readonly means: string };
 
 const named: Readonly<Record<string, string>> = {
@@ -26,11 +26,11 @@ const named: Readonly<Record<string, string>> = {
   '\ufeff': 'byte-order mark',
 };
 
-// Joiners are part of letters and of emoji, and stay where they do their work.
+// Joiners are not marked, because scripts and emoji need them.
 const unseen =
   /\r(?!\n)|(?![\n\r\t])\p{Cc}|[\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff\ufff9-\ufffb]/gu;
 
-/** Text as it may be shown: what would not show, or would change the order of the rest, stands by its name. */
+/** Splits text so that invisible and bidirectional control characters can be shown by name. */
 export function piecesOf(text: string): Piece[] {
   const pieces: Piece[] = [];
   let from = 0;

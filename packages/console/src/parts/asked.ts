@@ -5,32 +5,40 @@ export type Asked<T> =
   | { readonly state: 'here'; readonly value: T }
   | { readonly state: 'failed'; readonly why: string };
 
+interface AskedOptions {
+  readonly everyMs?: number | null;
+  readonly again?: number | string;
+  /** A periodic reload is skipped while this returns true. */
+  readonly isPaused?: () => boolean;
+}
+
 /**
- * What `ask` answers, asked anew when one of `about` changes, when `again` does, and if said so every so often. What was there
- * stays until the next answer, unless it is about something else; an answer to an earlier question is dropped.
+ * Loads a value, and reloads it when `about` or `again` changes, and every `everyMs`. The previous value stays during a reload,
+ * unless `about` has changed. The response to an outdated request is dropped.
  */
 export function useAsked<T>(
   ask: () => Promise<T>,
   about: readonly unknown[],
-  { everyMs = null, again = 0 }: { readonly everyMs?: number | null; readonly again?: number | string } = {},
+  { everyMs = null, again = 0, isPaused }: AskedOptions = {},
 ): Asked<T> {
   const [asked, setAsked] = useState<Asked<T>>({ state: 'waiting' });
-  const latest = useRef(ask);
-  latest.current = ask;
+  const latest = useRef({ ask, isPaused });
+  latest.current = { ask, isPaused };
   useEffect(() => setAsked({ state: 'waiting' }), about);
   useEffect(() => {
     let isOver = false;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const round = async (): Promise<void> => {
+    const round = async (isPeriodic: boolean): Promise<void> => {
       try {
-        const value = document.hidden ? null : { value: await latest.current() };
+        const isSkipped = document.hidden || (isPeriodic && latest.current.isPaused?.() === true);
+        const value = isSkipped ? null : { value: await latest.current.ask() };
         if (!isOver && value !== null) setAsked({ state: 'here', ...value });
       } catch (error) {
         if (!isOver) setAsked({ state: 'failed', why: whyOf(error) });
       }
-      if (!isOver && everyMs !== null) timer = setTimeout(() => void round(), everyMs);
+      if (!isOver && everyMs !== null) timer = setTimeout(() => void round(true), everyMs);
     };
-    void round();
+    void round(false);
     return () => {
       isOver = true;
       clearTimeout(timer);
@@ -39,7 +47,7 @@ export function useAsked<T>(
   return asked;
 }
 
-/** For people. */
+/** The message to show for an error. */
 export function whyOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -2,9 +2,9 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type Content, hexLines } from '../model/value.ts';
 import { Shown } from './shown.tsx';
-import { bytesText } from './text.ts';
+import { bytesText } from '../model/text.ts';
 
-/** So much is drawn at once; browsers take their time with lines of megabytes. */
+/** Longer text is truncated at first, because browsers render very long lines slowly. */
 const shownMax = 16_384;
 const hexBytesMax = 2_048;
 

@@ -1,4 +1,4 @@
-/** What stands in a text field of a form. */
+/** The value of a form's text field. */
 export function fieldOf(form: HTMLFormElement, name: string): string {
   const value = new FormData(form).get(name);
   return typeof value === 'string' ? value : '';

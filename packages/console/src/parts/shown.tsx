@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { piecesOf } from '../model/visible.ts';
 
-/** Text of anybody, in its own order of reading; characters that do not show stand by their names. */
+/** Shows untrusted text in its own direction, with invisible characters replaced by their code points. */
 export function Shown({ text }: { readonly text: string }): JSX.Element {
   return (
     <bdi>

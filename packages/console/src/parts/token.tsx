@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { takeToken } from '../io/access.ts';
 import { fieldOf } from './field.ts';
 
-/** Where access rules are on, whoever looks has to show a token. */
+/** Prompts for a token when access rules are enabled. */
 export function TokenForm(): JSX.Element {
   return (
     <section class="card" aria-labelledby="token">

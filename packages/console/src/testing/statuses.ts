@@ -1,4 +1,4 @@
-import { emptyCluster, told, type Cluster } from '../model/cluster.ts';
+import { emptyCluster, idOf, told, type Cluster } from '../model/cluster.ts';
 import type { NodeStatus, PartitionStatus, RegionStatus } from '../model/status.ts';
 
 /** Regions and their nodes, as `a: 3` for a-1, a-2, a-3. */
@@ -12,9 +12,13 @@ function namesOf(region: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${region}-${i + 1}`);
 }
 
-/** What a healthy node says; the first of each region leads. */
+export function regionNameOf(node: string): string {
+  return node.replace(/-\d+$/, '');
+}
+
+/** The status of a healthy node. The first node of each region leads. */
 export function statusOf(shape: Shape, node: string, change: Partial<NodeStatus> = {}): NodeStatus {
-  const region = node.replace(/-\d+$/, '');
+  const region = regionNameOf(node);
   const members = namesOf(region, shape[region] ?? 0);
   return {
     node,
@@ -33,6 +37,11 @@ export function statusOf(shape: Shape, node: string, change: Partial<NodeStatus>
     storagePendingMs: 0,
     partitions: [partitionOf(node, members)],
     regions: Object.entries(shape).map(([name, count]) => regionOf({ name, count, self: name === region })),
+    votingRegions: {
+      version: 1,
+      voters: Object.keys(shape).map((name) => ({ region: name, counts: true })),
+      pending: null,
+    },
     ...change,
   };
 }
@@ -66,7 +75,7 @@ export function regionOf(
     region: name,
     state: self ? 'self' : 'up',
     nodes: namesOf(name, count).map((node) => ({ node, clientUrl: `ws://${node}:1`, adminUrl: `http://${node}:2` })),
-    partitions: [{ partition: 0, head: 5, applied: 5, lagMs: 0, unacknowledged: 0 }],
+    ...(self ? { synchronized: true } : { unconfirmed: { writes: 0, oldestMs: 0 } }),
     clockOffsetMs: self ? 0 : 3,
     ...change,
   };
@@ -82,5 +91,8 @@ export function clusterOf(shape: Shape, change: Readonly<Record<string, Partial<
 }
 
 export function silence(cluster: Cluster, ...nodes: readonly string[]): Cluster {
-  return nodes.reduce((state, node) => told(state, { kind: 'silent', node, atMs: 1_000 }), cluster);
+  return nodes.reduce(
+    (state, node) => told(state, { kind: 'silent', id: idOf({ region: regionNameOf(node), node }), atMs: 1_000 }),
+    cluster,
+  );
 }

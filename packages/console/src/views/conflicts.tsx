@@ -1,15 +1,15 @@
 import type { Conflict, ConflictPage } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { goTo } from '../io/route.ts';
 import { guideOf, regionNames } from '../model/cluster.ts';
 import { useAsked } from '../parts/asked.ts';
-import { countText } from '../parts/text.ts';
+import { RegionFilter } from '../parts/region-filter.tsx';
+import { countText } from '../model/text.ts';
 import { Records } from './conflicts/records.tsx';
 import type { ViewProps } from './props.ts';
 
 const everyMs = 2_000;
-/** What a screen shows, and as many with each "older ones". */
+/** The number of records shown at first, and added by "Show older records". */
 const pageRecords = 25;
 
 interface Ledger {
@@ -51,26 +51,7 @@ export function ConflictsView({ cluster, databases, rest }: ViewProps): JSX.Elem
         When two regions write the same key concurrently, the last writer wins in every region. The conflict ledger
         keeps the discarded writes, and you can restore them here.
       </p>
-      <p class="buttons">
-        <label>
-          Region{' '}
-          <select value={region} onChange={({ currentTarget }) => goTo('conflicts', currentTarget.value)}>
-            {regions.map((name) => (
-              <option key={name}>{name}</option>
-            ))}
-          </select>
-        </label>
-        <label>
-          Key prefix{' '}
-          <input
-            type="search"
-            value={prefix}
-            autocomplete="off"
-            spellcheck={false}
-            onInput={({ currentTarget }) => setPrefix(currentTarget.value)}
-          />
-        </label>
-      </p>
+      <RegionFilter view="conflicts" {...{ regions, region, prefix, setPrefix }} />
       <section class="card" aria-labelledby="ledger">
         <h2 id="ledger">Discarded writes</h2>
         {asked.state === 'waiting' && <p class="hint">Reading the ledger…</p>}

@@ -30,7 +30,7 @@ const open = (key: string): void => goTo('keys', key);
 export function KeysView({ cluster, databases, rest }: ViewProps): JSX.Element {
   const region = guideOf(cluster)?.region ?? '';
   const tree = useMemo(() => treeOf(region, databases), [region]);
-  // The same as long as it shows the same: news of the nodes are nothing to it.
+  // Status polls must not redraw the tree.
   const drawn = useMemo(() => <KeyTree tree={tree} selected={rest} open={open} />, [tree, rest]);
   return (
     <>

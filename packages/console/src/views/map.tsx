@@ -1,25 +1,46 @@
 import type { JSX } from 'preact';
-import type { Cluster } from '../model/cluster.ts';
-import { linksOf, regionsOf } from '../model/map.ts';
-import { troublesOf, type Trouble } from '../model/troubles.ts';
-import { State } from '../parts/state.tsx';
-import { countText } from '../parts/text.ts';
+import { linkTo } from '../io/route.ts';
+import type { Incidents } from '../model/incidents/tracker.ts';
+import { overviewOf } from '../model/overview.ts';
+import { type Tile, tilesOf } from '../model/summary.ts';
+import { countText } from '../model/text.ts';
+import { timelineOf } from '../model/timeline.ts';
+import { IncidentList } from '../parts/incidents.tsx';
+import { Timeline } from '../parts/timeline.tsx';
 import { Chart } from './map/chart.tsx';
+import { Legend } from './map/legend.tsx';
 import { Links } from './map/links.tsx';
 import { Region } from './map/region.tsx';
+import type { ViewProps } from './props.ts';
 
-/** Regions, nodes and links at a glance, and what is wrong with them. */
-export function MapView({ cluster }: { readonly cluster: Cluster }): JSX.Element {
-  const regions = regionsOf(cluster);
-  const links = linksOf(cluster);
+const recentEntries = 7;
+
+/** The overview: summary tiles, open incidents, the map, recent events, and the tables of regions and links. */
+export function MapView({ cluster, incidents }: ViewProps): JSX.Element {
+  const overview = overviewOf(cluster);
+  const { regions, links, voting } = overview;
+  // Without any response, the page cannot tell whether a node is down.
+  const isBlind = cluster.lostSinceMs !== null;
   return (
     <>
       <h1>Map</h1>
-      <Troubles troubles={troublesOf(cluster)} />
-      <Chart regions={regions} links={links} />
+      {!isBlind && <Tiles tiles={tilesOf(overview)} />}
+      <Health incidents={incidents} />
+      <div class="columns">
+        <section class="card" aria-labelledby="topology">
+          <h2 id="topology">Regions and links</h2>
+          <Chart regions={regions} links={links} />
+          <Legend />
+        </section>
+        <section class="card" aria-labelledby="recent">
+          <h2 id="recent">Recent events</h2>
+          <Timeline entries={timelineOf(cluster.nodes).slice(0, recentEntries)} />
+          <a href={linkTo('events')}>All events</a>
+        </section>
+      </div>
       <div class="regions">
         {regions.map((region) => (
-          <Region key={region.name} region={region} />
+          <Region key={region.name} region={region} voting={regions.length > 1 ? voting : null} />
         ))}
       </div>
       {links.length > 0 && <Links links={links} />}
@@ -27,20 +48,30 @@ export function MapView({ cluster }: { readonly cluster: Cluster }): JSX.Element
   );
 }
 
-function Troubles({ troubles }: { readonly troubles: readonly Trouble[] }): JSX.Element {
+function Tiles({ tiles }: { readonly tiles: readonly Tile[] }): JSX.Element {
   return (
-    <section aria-labelledby="troubles" class="troubles">
-      <h2 id="troubles">{troubles.length === 0 ? 'Cluster is healthy' : countText(troubles.length, 'problem')}</h2>
-      {troubles.length === 0 ? (
-        <p>Every partition has a leader, every node is reachable, and all links between regions are working.</p>
-      ) : (
-        <ul>
-          {troubles.map(({ id, level, what, todo }) => (
-            <li key={id}>
-              <State tone={level}>{level === 'wrong' ? 'critical' : 'warning'}</State> <strong>{what}</strong> {todo}
-            </li>
-          ))}
-        </ul>
+    <ul class="tiles" aria-label="Summary">
+      {tiles.map(({ label, value, detail, tone }) => (
+        <li key={label} class={`card tile ${tone}`}>
+          <span>{label}</span> <strong>{value}</strong> <span class="hint">{detail}</span>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Health({ incidents: { open, isChecking } }: { readonly incidents: Incidents }): JSX.Element {
+  const calm = isChecking ? 'Checking the cluster…' : 'Cluster is healthy';
+  return (
+    <section aria-labelledby="health">
+      <h2 id="health">{open.length === 0 ? calm : countText(open.length, 'open incident')}</h2>
+      {open.length > 0 && <IncidentList incidents={open} />}
+      {open.length === 0 && (
+        <p>
+          {isChecking
+            ? 'Some reports are missing or disagree. This is normal for a few seconds after a change.'
+            : 'Every partition has a leader, every node is reachable, and all links between regions are working.'}
+        </p>
       )}
     </section>
   );

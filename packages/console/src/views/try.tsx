@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { Chaos } from '../io/chaos.ts';
 import { linkTo } from '../io/route.ts';
+import { Outage } from './try/outage.tsx';
 import { Partition } from './try/partition.tsx';
 import { Replication } from './try/replication.tsx';
 import { Scaling } from './try/scaling.tsx';
@@ -11,9 +12,10 @@ const demonstrations = [
   { name: '', title: 'Replication', component: Replication },
   { name: 'scaling', title: 'Scaling', component: Scaling },
   { name: 'partition', title: 'Network partition', component: Partition },
+  { name: 'outage', title: 'Datacenter outage', component: Outage },
 ] as const;
 
-/** Demonstrations on a cluster to play with. Nothing in them is staged: they use the client, and the orders of `skerry chaos`. */
+/** Demonstrations for a dev cluster. They make real client calls, and inject the same faults as `skerry chaos`. */
 export function TryView({ cluster, nodes, databases, rest }: ViewProps): JSX.Element {
   const chaos = useMemo(() => new Chaos(nodes), [nodes]);
   const props = { cluster, nodes, databases, chaos };

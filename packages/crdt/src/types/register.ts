@@ -117,6 +117,11 @@ function renamed<T extends DeletedRegister>(write: T, names: Renaming): T {
   return { ...write, replaces: write.replaces === null ? null : names.dot(write.replaces) };
 }
 
+/** True if the write saw `state` and comes after it, so that it takes its place without a conflict. */
+export function overwrites(write: RegisterState, state: RegisterState): boolean {
+  return write.replaces !== null && equalDots(write.replaces, state.dot) && compareStamps(write.stamp, state.stamp) > 0;
+}
+
 /**
  * The winner, and the loser if it was discarded by a conflict rather than replaced by a writer who saw it. After a
  * state exchange a loser that was replaced through writes in between counts as discarded too: one write remembers

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node';
 import type { LinkContext } from '../context.ts';
@@ -17,7 +18,7 @@ const queueGroup = 'skerry';
 interface Attached {
   readonly connection: NatsConnection;
   /** This node's JetStream domain, for those who read its region's log. */
-  readonly domain: string | null;
+  domain: string | null;
   readonly bounceInbox: string;
   /** Handed to the connection and not yet known to have left. */
   unsentBytes: number;
@@ -71,18 +72,37 @@ export class FrameChannel {
       flushing: false,
     };
     this.#attached = attached;
-    const frame = (error: Error | null, message: Msg): void => {
-      if (error === null && this.#attached === attached) this.#receive(message);
-    };
-    const ping = (error: Error | null, message: Msg): void => {
-      if (error === null && this.#attached === attached) this.#answerPing(message);
-    };
+    const guarded =
+      (handle: (message: Msg) => void) =>
+      (error: Error | null, message: Msg): void => {
+        if (this.#attached !== attached) return;
+        // After a denied subscription, this node must not respond to another ping. The connector then ends the connection.
+        if (error === null) handle(message);
+        else this.detach();
+      };
+    const frame = guarded((message) => this.#receive(message));
+    const ping = guarded((message) => this.#answerPing(message));
     connection.subscribe(names.frames(region), { queue: queueGroup, callback: frame });
     connection.subscribe(`${this.#self}.frame`, { callback: frame });
-    connection.subscribe(names.ping(region), { queue: queueGroup, callback: ping });
     connection.subscribe(`${this.#self}.ping`, { callback: ping });
-    connection.subscribe(`${attached.bounceInbox}.*`, { callback: (_error, message) => this.#bounced(message) });
+    connection.subscribe(`${attached.bounceInbox}.*`, { callback: guarded((message) => this.#bounced(message)) });
+    // This one is last, so that a denial of the others arrives before the first ping.
+    connection.subscribe(names.ping(region), { queue: queueGroup, callback: ping });
     this.#pingAll();
+  }
+
+  /** Sets the domain when it becomes known after {@link attach}. */
+  setDomain(domain: string | null): void {
+    if (this.#attached !== null) this.#attached.domain = domain;
+  }
+
+  /** Marks the region of the subject as down. Its pings could still succeed while its frames are dropped. */
+  publishDenied(subject: string): void {
+    for (const [region, contact] of this.#contacts) {
+      if (!this.#context.names.leadsTo(subject, region)) continue;
+      contact.deniedSubject = subject;
+      this.#lose(region, contact);
+    }
   }
 
   detach(): void {
@@ -147,7 +167,7 @@ export class FrameChannel {
       counters.frames_dropped_cut_total++;
       return;
     }
-    if (attached === null || contact === undefined) {
+    if (attached === null || contact === undefined || contact.deniedSubject !== null) {
       counters.frames_dropped_unreachable_total++;
       return;
     }
@@ -244,6 +264,7 @@ export class FrameChannel {
     const contact = this.#contacts.get(region);
     const attached = this.#attached;
     if (attached === null || contact === undefined || contact.pinging !== null || this.#cut.has(region)) return;
+    if (contact.deniedSubject !== null) return this.#retryDenied(attached, contact, contact.deniedSubject);
     contact.pingedAtMs = performance.now();
     const pinging = (contact.pinging = Symbol('ping'));
     const made = headers();
@@ -256,6 +277,21 @@ export class FrameChannel {
       (answer) => this.#settled(ping, parsePong(answer.string())),
       () => this.#settled(ping, null),
     );
+  }
+
+  /** Sends an empty message, which the receiver discards, to find out whether the permission exists now. */
+  #retryDenied({ connection }: Attached, contact: Contact, subject: string): void {
+    if (performance.now() - contact.pingedAtMs < this.#context.timing.retryMsMax) return;
+    contact.pingedAtMs = performance.now();
+    const { era } = contact;
+    const retry = async (): Promise<void> => {
+      connection.publish(subject);
+      // A denial precedes the response to the flush, and starts a new era once the library has reported it.
+      await connection.flush();
+      await nextTurn();
+      if (contact.era === era) contact.deniedSubject = null;
+    };
+    retry().catch(() => {});
   }
 
   #settled(ping: PingUnderWay, pong: Pong | null): void {

@@ -6,6 +6,8 @@ export interface Contact {
   name: string | null;
   /** JetStream domain of that region's NATS; null: the same as here, or none. Kept when the region is lost. */
   domain: string | null;
+  /** A subject of the region that this node may not publish to. The region stays down until that changes. */
+  deniedSubject: string | null;
   up: boolean;
   pingsMissed: number;
   /** The ping that is waited for. */
@@ -20,6 +22,7 @@ export function newContact(): Contact {
     node: null,
     name: null,
     domain: null,
+    deniedSubject: null,
     up: false,
     pingsMissed: 0,
     pinging: null,

@@ -1,7 +1,8 @@
 import { jetstream, jetstreamManager, type JetStreamClient, type PubAck } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
+import type { Backoff } from '@skerry/base';
 import { Pace, type Flow, type LogBatch } from '@skerry/replica';
-import { Backoff, Pause } from '../backoff.ts';
+import { Pause, retryBackoff } from '../retry.ts';
 import { reasonOf, type LinkContext } from '../context.ts';
 import { partBytesOf } from '../limits.ts';
 import { splitParts, type Part } from '../parts.ts';
@@ -54,7 +55,7 @@ export class LogPublisher {
 
   constructor(context: LinkContext) {
     this.#context = context;
-    this.#backoff = new Backoff({ minMs: context.timing.retryMsMin, maxMs: context.timing.retryMsMax });
+    this.#backoff = retryBackoff(context.timing);
   }
 
   /** What waits for the log or its acknowledgement, in bytes. */

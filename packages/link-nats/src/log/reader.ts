@@ -7,7 +7,7 @@ import {
   type JsMsg,
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { Backoff, Pause } from '../backoff.ts';
+import { Pause, retryBackoff } from '../retry.ts';
 import { reasonOf, type LinkContext } from '../context.ts';
 import { readWindowOf } from '../limits.ts';
 import { PartJoiner } from '../parts.ts';
@@ -86,7 +86,7 @@ export class LogReader {
 
   async #run(): Promise<void> {
     const { timing, counters, logger } = this.#context;
-    const backoff = new Backoff({ minMs: timing.retryMsMin, maxMs: timing.retryMsMax });
+    const backoff = retryBackoff(timing);
     let reported = '';
     this.#running = true;
     for (let connection = this.#connection; connection !== null; connection = this.#connection) {

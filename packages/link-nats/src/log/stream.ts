@@ -49,7 +49,8 @@ function streamConfig({ names, region, limits }: LinkContext) {
     discard: DiscardPolicy.Old,
     max_bytes: limits.streamBytesMax,
     max_age: nanos(limits.streamAgeMsMax),
-    duplicate_window: nanos(Math.min(limits.duplicateWindowMs, limits.streamAgeMsMax)),
+    // Zero lets the server choose.
+    duplicate_window: nanos(Math.min(limits.duplicateWindowMs ?? 0, limits.streamAgeMsMax)),
     num_replicas: limits.streamReplicas,
   } satisfies Partial<StreamConfig>;
 }
@@ -80,7 +81,7 @@ async function addOrUpdate(manager: JetStreamManager, wanted: ReturnType<typeof 
     const { config } = await manager.streams.info(wanted.name);
     const { name, storage: _storage, retention: _retention, ...changeable } = wanted;
     const differs = Object.entries(changeable).some(
-      ([field, value]) => JSON.stringify(config[field as keyof StreamConfig]) !== JSON.stringify(value),
+      ([field, value]) => value !== 0 && JSON.stringify(config[field as keyof StreamConfig]) !== JSON.stringify(value),
     );
     if (differs) await manager.streams.update(name, changeable);
   } catch (error) {

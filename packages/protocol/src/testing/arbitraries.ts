@@ -4,6 +4,7 @@ import { changeFields, errorCodes, valueTypes } from '@skerry/api';
 import type { ClientMessage, ServerMessage } from '../messages.ts';
 import type {
   Answer,
+  After,
   Causality,
   ConflictReason,
   ControlOperation,
@@ -88,13 +89,29 @@ const view = fc.oneof(
 const positions = few(fc.record({ origin: replica, sequence: uint }));
 const dot = fc.record({ replica, sequence: uint });
 const causality: fc.Arbitrary<Causality> = fc.record({ positions, dots: few(dot) });
+const afters: fc.Arbitrary<After> = fc.record(
+  {
+    waitMs: nullable(uint),
+    partitions: few(fc.record({ partition: uint, positions, dots: few(dot) })),
+    once: fc.constant(true as const),
+  },
+  { requiredKeys: ['waitMs', 'partitions'] },
+);
 const milliseconds = fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0);
+
+const historyQuery = { key: text, prefix: fc.boolean(), limit: positive, consistent: fc.boolean() };
 
 export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   record({ kind: kind('get'), key: text, consistent: fc.boolean() }, { r: positive }),
-  record({ kind: kind('set'), key: text, value: bytes, consistent: fc.boolean() }, { w: positive, lease }),
-  record({ kind: kind('swap'), key: text, newValue: nullable(bytes), oldValue: nullable(bytes) }, { lease }),
-  record({ kind: kind('delete'), key: text, consistent: fc.boolean() }, { w: positive }),
+  record(
+    { kind: kind('set'), key: text, value: bytes, consistent: fc.boolean() },
+    { w: positive, lease, message: text },
+  ),
+  record(
+    { kind: kind('swap'), key: text, newValue: nullable(bytes), oldValue: nullable(bytes) },
+    { lease, message: text },
+  ),
+  record({ kind: kind('delete'), key: text, consistent: fc.boolean() }, { w: positive, message: text }),
   fc.record({
     kind: kind('list'),
     prefix: text,
@@ -103,7 +120,10 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
     consistent: fc.boolean(),
     keysOnly: fc.boolean(),
   }),
-  fc.record({ kind: kind('txn'), compares: few(compare), then: few(txnOperation), otherwise: few(txnOperation) }),
+  record(
+    { kind: kind('txn'), compares: few(compare), then: few(txnOperation), otherwise: few(txnOperation) },
+    { message: text },
+  ),
   fc.record({ kind: kind('watch'), key: text, prefix: fc.boolean(), cursor: nullable(text) }),
   fc.record({ kind: kind('receipt'), receipt: text, wait: fc.boolean() }),
   fc.record({ kind: kind('resolve'), ticket: text }),
@@ -134,6 +154,17 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('addRegion'), region, urls: few(text) }),
   fc.record({ kind: kind('evictRegion'), region }),
   fc.record({ kind: kind('splitPartitions'), count: positive }),
+  fc.record({ kind: kind('voters') }),
+  fc.record({ kind: kind('forceVoters'), region, voting: fc.boolean() }),
+  fc.record({ kind: kind('replicated') }),
+  record({ kind: kind('history'), ...historyQuery }, { sinceMs: uint, before: text }),
+  record(
+    { kind: kind('range'), ...historyQuery, after: text, changedOnly: fc.boolean() },
+    { revision: uint, timeMs: uint, recordedOnly: fc.constant(true as const) },
+  ),
+  fc.record({ kind: kind('purge'), key: text }),
+  fc.record({ kind: kind('historyStatus') }),
+  fc.record({ kind: kind('setHistory'), enabled: fc.boolean() }),
 );
 
 const writeId: fc.Arbitrary<WriteId> = fc.record({
@@ -143,20 +174,35 @@ const writeId: fc.Arbitrary<WriteId> = fc.record({
   retry: fc.boolean(),
 });
 
+const regionCount = fc.oneof(positive, fc.constantFrom('majority' as const, 'all' as const));
+
 export const clientMessages: fc.Arbitrary<ClientMessage> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: kind('hello'), protocolVersion: uint, cluster: nullable(text) }) },
   {
     weight: 16,
     arbitrary: fc
-      .tuple(requestId, operations, writeId, nullable(uint), nullable(causality))
-      .map(([id, operation, write, timeoutMs, after]): ClientMessage => {
+      .tuple(
+        requestId,
+        operations,
+        writeId,
+        nullable(uint),
+        nullable(fc.oneof(causality, afters)),
+        nullable(regionCount),
+      )
+      .map(([id, operation, write, timeoutMs, after, regions]): ClientMessage => {
         const request = { kind: 'request' as const, requestId: id, operation, timeoutMs };
-        if (isWrite(operation)) return { ...request, id: write };
-        return after !== null && isRead(operation) ? { ...request, after } : request;
+        const hasAfter = after !== null && ('partitions' in after || isRead(operation));
+        return {
+          ...request,
+          ...(isWrite(operation) && { id: write }),
+          ...(hasAfter && { after }),
+          ...(regions !== null && { regions }),
+        };
       }),
   },
   { weight: 1, arbitrary: fc.record({ kind: kind('cancel'), requestId }) },
   { weight: 1, arbitrary: fc.record({ kind: kind('ping'), nonce: requestId }) },
+  { weight: 1, arbitrary: fc.record({ kind: kind('dropped'), count: uint }) },
 );
 
 const outcome = fc.constantFrom('applied' as const, 'refused' as const, 'notApplied' as const, 'undecided' as const);
@@ -176,10 +222,43 @@ const partitionStatus = fc.record({
   quorum: fc.boolean(),
 });
 
+const change = fc.record({
+  key: text,
+  revision: uint,
+  partition: uint,
+  timeMs: uint,
+  region: nullable(region),
+  author: nullable(text),
+  message: nullable(text),
+  value: nullable(bytes),
+  version: text,
+  deleted: fc.boolean(),
+  purged: fc.boolean(),
+  baseline: fc.boolean(),
+});
+const versioned = { value: nullable(bytes), version: nullable(text) };
+const pastValue = record(
+  { key: text, ...versioned, purged: fc.boolean(), createRevision: uint, modRevision: uint, changeCount: uint },
+  {
+    current: fc.record(versioned),
+    leased: fc.constant(true as const),
+    arrivedLate: fc.constant(true as const),
+    otherType: fc.constant(true as const),
+  },
+);
+const historyStatus = fc.record({
+  partition: uint,
+  enabled: fc.boolean(),
+  revision: uint,
+  oldestRevision: uint,
+  oldestMs: uint,
+  bytes: uint,
+});
+
 export const answers: fc.Arbitrary<Answer> = fc.oneof(
   record(
     { kind: kind('key'), valid: fc.boolean(), timeout: fc.boolean(), value: nullable(bytes), version: nullable(text) },
-    { outcome, receipt: text, ticket: text, view, behind: fc.constant(true as const) },
+    { outcome, receipt: text, ticket: text, replicatedTo: few(region), view, behind: fc.constant(true as const) },
   ),
   fc.record({ kind: kind('list'), entries: few(entry), next: nullable(text), timeout: fc.boolean() }),
   record(
@@ -190,7 +269,7 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
       succeeded: fc.boolean(),
       results: few(fc.record({ key: text, value: nullable(bytes), version: nullable(text) })),
     },
-    { ticket: text },
+    { ticket: text, replicatedTo: few(region) },
   ),
   fc.record({ kind: kind('renewed'), ended: fc.array(lease), timeout: fc.boolean() }),
   record({ kind: kind('lease'), timeout: fc.boolean(), outcome, ttlMs: uint }, { ticket: text }),
@@ -208,7 +287,7 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
         'unknown' as const,
       ),
     },
-    { reason: text },
+    { reason: text, replicatedTo: few(region) },
   ),
   fc.record({
     kind: kind('conflicts'),
@@ -240,6 +319,25 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
     status: fc.record({ node, partitions: few(partitionStatus), storageFull: fc.boolean(), peers: few(node) }),
   }),
   fc.record({ kind: kind('done') }),
+  fc.record({
+    kind: kind('history'),
+    entries: few(change),
+    next: nullable(text),
+    conflicts: fc.boolean(),
+    timeout: fc.boolean(),
+  }),
+  fc.record({ kind: kind('range'), entries: few(pastValue), next: nullable(text), timeout: fc.boolean() }),
+  fc.record({ kind: kind('historyStatus'), partitions: few(historyStatus) }),
+  fc.record({ kind: kind('replicated'), replicatedTo: few(region), timeout: fc.boolean() }),
+  fc.record({
+    kind: kind('voters'),
+    version: uint,
+    voters: few(fc.record({ region, counts: fc.boolean() })),
+    mayVote: fc.boolean(),
+    incarnation: uint,
+    lockTtlMsMax: uint,
+    pending: nullable(text),
+  }),
   record({ kind: kind('error'), code: fc.constantFrom(...errorCodes), detail: text }, { ticket: text }),
   record(
     { kind: kind('watch'), events: few(entry), cursor: text },
@@ -293,6 +391,8 @@ export const serverMessages: fc.Arbitrary<ServerMessage> = fc.oneof(
   fc.record({ kind: kind('seen'), partitions: few(fc.record({ partition: uint, positions, promoted: dot })) }),
   fc.record({ kind: kind('goodbye'), code: fc.constantFrom(...errorCodes), detail: text }),
   fc.record({ kind: kind('pong'), nonce: requestId }),
+  fc.record({ kind: kind('credit'), queue: uint, requests: uint }),
+  fc.record({ kind: kind('rejected'), requestId }),
 );
 
 /** Anything that a frame can hold; not -0, which MessagePack does not tell from 0. */

@@ -22,8 +22,8 @@ export class MemoryDb {
     return this as unknown as Pick<Client, 'get' | 'swap' | 'watch' | 'lease'>;
   }
 
-  async get(key: string, options: { as?: 'text' | 'bytes' } = {}): Promise<object> {
-    await Promise.resolve();
+  async get(key: string, options: { as?: 'text' | 'bytes'; signal?: AbortSignal } = {}): Promise<object> {
+    await (this.isAway ? aborted(options.signal) : Promise.resolve());
     return this.#answer(key, options.as ?? 'text', { valid: true });
   }
 
@@ -72,12 +72,16 @@ export class MemoryDb {
       if (version !== seen) yield { events, cursor: text(this.#version), ...(first ? { reset: 'last' } : {}) };
       seen = version;
       if ((this.#entries.get(key)?.version ?? 0) !== seen) continue;
-      await Promise.race([
-        new Promise<void>((resolve) => {
-          this.#watchers.add(resolve);
-        }),
-        aborted(signal),
-      ]);
+      await new Promise<void>((resolve) => {
+        const wake = (): void => {
+          signal?.removeEventListener('abort', wake);
+          resolve();
+        };
+        this.#watchers.add(wake);
+        signal?.addEventListener('abort', wake);
+        if (signal?.aborted === true) wake();
+      });
+      if (signal?.aborted === true) await aborted(signal);
     }
   }
 

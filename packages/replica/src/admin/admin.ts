@@ -6,16 +6,25 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { traitsToTell } from '../placement/traits.ts';
 import type { DirectoryEntry } from '../turn/replica-api.ts';
-import type { ControlOperation, NodeStatus } from '@skerry/api';
+import type { ControlOperation, NodeStatus, MemberSpec } from '@skerry/api';
 import { commandBytes, type Command } from '../state/command.ts';
 import { zonesFeature } from '../state/features.ts';
-import type { MemberRecord } from '../state/member-record.ts';
-import { usableAddresses } from '../turn/addresses.ts';
+import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
+import { usableAddresses, addressFields } from '../turn/addresses.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
+import { Removal } from './removal.ts';
 import { parentOf } from '../state/slice.ts';
 
 type AdminOperation = Extract<ControlOperation, { kind: 'transferLeadership' | 'changeMembers' }>;
+
+interface Goal {
+  readonly isDone: () => boolean;
+  readonly act: () => void;
+  readonly timeoutMs: number | null;
+  readonly asking: Asking;
+  readonly pollMs?: number;
+}
 
 const retryEveryMs = 200;
 const nothingHere = { role: 'elsewhere', commit: 0, applied: 0, firstIndex: 0, lastIndex: 0 } as const;
@@ -25,6 +34,7 @@ export class Admin {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
+  readonly #removal: Removal;
   #directoryDue = false;
   #directory: readonly MemberRecord[] = [];
   /** What the directory said last of nodes that it may not have any more. */
@@ -35,6 +45,7 @@ export class Admin {
     this.#turn = turn;
     this.#partitions = partitions;
     this.#places = places;
+    this.#removal = new Removal(turn, partitions);
     turn.regionKnows = (feature) => this.#regionKnows(feature);
   }
 
@@ -57,9 +68,13 @@ export class Admin {
     return this.#directory;
   }
 
-  /** Those whose groups this node is in, or waits to be taken into. */
-  get #here(): readonly Partition[] {
-    return this.#partitions.filter(({ id }) => !this.#places.isAway(id));
+  /** Changes only together with the directory; see {@link takeDirectory}. */
+  get isRemoved(): boolean {
+    return this.#removal.isRemoved(this.#directory);
+  }
+
+  toldRemoved(index: number): void {
+    if (this.#removal.told(index)) this.#directoryDue = true;
   }
 
   topologyChanged(): void {
@@ -90,8 +105,8 @@ export class Admin {
    */
   #incarnationInForce({ node, replica, announced }: MemberRecord): ReplicaId | null {
     // A group that this node is not yet told of may count on anybody.
-    if (this.#here.some(({ config }) => isJoining(config))) return null;
-    const groups = this.#here.filter(({ config }) => membersOf(config).includes(node));
+    if (this.#places.hosted.some(({ config }) => isJoining(config))) return null;
+    const groups = this.#places.hosted.filter(({ config }) => membersOf(config).includes(node));
     const admitted = groups.map(({ state }) => state.admittedAs(node));
     // One group may have taken in the new incarnation while another one still counts on the old one's log. Which is which, the
     // directory does not tell: this node may have heard of the new one by that group first.
@@ -104,7 +119,7 @@ export class Admin {
   /** This node is left out, because it asks only about features that it supports. */
   #regionKnows(feature: string): boolean {
     const { featuresOf, knownFeatures, options } = this.#turn;
-    const members = new Set(this.#here.flatMap(({ config }) => membersOf(config)));
+    const members = new Set(this.#places.hosted.flatMap(({ config }) => membersOf(config)));
     for (const { node } of this.#directory) members.add(node);
     members.delete(options.node);
     return [...members].every(
@@ -115,21 +130,9 @@ export class Admin {
   /** Nodes that the directory has no more and some group still has. */
   #leaving(): MemberRecord[] {
     if (this.#directory.length === 0) return [];
-    const gone = new Set(this.#here.flatMap(({ config }) => membersOf(config)));
+    const gone = new Set(this.#places.hosted.flatMap(({ config }) => membersOf(config)));
     for (const node of [...joiningConfig.voters, ...this.#directory.map((member) => member.node)]) gone.delete(node);
-    return Array.from(
-      gone,
-      (node) =>
-        this.#before.get(node) ?? {
-          node,
-          replica: null,
-          announced: false,
-          learner: false,
-          peerUrl: '',
-          clientUrl: '',
-          adminUrl: '',
-        },
-    );
+    return Array.from(gone, (node) => this.#before.get(node) ?? blankMember(node, false));
   }
 
   /** Tells the region about this node until the directory has it. */
@@ -137,6 +140,7 @@ export class Admin {
     const { now, options } = this.#turn;
     if (now.monoMs - this.#lastAnnounceMs < retryEveryMs) return;
     this.#lastAnnounceMs = now.monoMs;
+    this.#removal.tick(this.#directory);
     const members = this.#directory.map(({ node }) => node);
     this.#turn.knownFeatures.noteMembers(members, this.#turn.featuresOf);
     const known = this.#directory.find(({ node }) => node === options.node);
@@ -144,26 +148,9 @@ export class Admin {
     const { table } = this.#places;
     const traits = table === null ? null : traitsToTell(table, options);
     if (traits !== null && this.#regionKnows(zonesFeature)) this.propose({ kind: 'memberTraits', traits });
-    const { peerUrl, clientUrl, adminUrl } = options.urls;
-    if (
-      known.replica !== null &&
-      known.peerUrl === peerUrl &&
-      known.clientUrl === clientUrl &&
-      known.adminUrl === adminUrl
-    )
-      return;
-    this.propose({
-      kind: 'announce',
-      member: {
-        node: options.node,
-        replica: options.replica,
-        announced: true,
-        learner: known.learner,
-        peerUrl,
-        clientUrl,
-        adminUrl,
-      },
-    });
+    const { node, replica, urls } = options;
+    if (known.replica !== null && addressFields.every((field) => known[field] === urls[field])) return;
+    this.propose({ kind: 'announce', member: { ...known, ...urls, node, replica, announced: true } });
   }
 
   request(operation: AdminOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
@@ -250,27 +237,18 @@ export class Admin {
   ): Refusal | null {
     const unknown = remove.find((node) => !this.#directory.some((member) => member.node === node));
     if (unknown !== undefined) return { code: 'MEMBER_UNKNOWN', detail: `${unknown} is not a member` };
-    const taken = add.find((spec) =>
-      this.#directory.some(
-        ({ node, replica, learner }) =>
-          node === spec.node &&
-          replica !== null &&
-          (spec.replica === null || spec.replica === replica) &&
-          learner === spec.learner,
-      ),
-    );
+    const recordOf = ({ node, replica, learner }: MemberSpec): MemberRecord | undefined =>
+      this.#directory.find(
+        (one) => one.node === node && one.learner === learner && (replica === null || one.replica === replica),
+      );
+    const taken = add.find((spec) => (recordOf(spec)?.replica ?? null) !== null);
     if (taken !== undefined) return { code: 'MEMBER_EXISTS', detail: `${taken.node} is already a member` };
     const changed = new Set([...remove, ...add.map(({ node }) => node)]);
     const left = this.#directory.filter(({ node, learner }) => !learner && !changed.has(node));
     if (left.length + add.filter(({ learner }) => !learner).length === 0)
       return { code: 'BAD_REQUEST', detail: 'the change would remove the last voter' };
     const isDone = (): boolean =>
-      add.every((spec) =>
-        this.#directory.some(
-          ({ node, replica, learner }) =>
-            node === spec.node && learner === spec.learner && (spec.replica === null || replica === spec.replica),
-        ),
-      ) && remove.every((node) => this.#hasLeft(node));
+      add.every((spec) => recordOf(spec) !== undefined) && remove.every((node) => this.#hasLeft(node));
     const propose = (): void => {
       for (const member of add) this.propose({ kind: 'memberSet', member: { ...member, announced: false } });
       for (const node of remove) this.propose(this.#stepOut(node));
@@ -293,7 +271,9 @@ export class Admin {
     if (this.#directory.some((member) => member.node === node)) return false;
     return (
       node === this.#turn.options.node ||
-      (this.#here.every(({ config, isConfigDurable }) => isConfigDurable && !membersOf(config).includes(node)) &&
+      (this.#places.hosted.every(
+        ({ config, isConfigDurable }) => isConfigDurable && !membersOf(config).includes(node),
+      ) &&
         this.#partitions.every(({ id }) => !this.#places.isAway(id) || this.#places.isWithout(id, node)))
     );
   }
@@ -326,18 +306,8 @@ export class Admin {
     return null;
   }
 
-  /** Acts again and again until it is done; answers then, or that time is over. */
-  until({
-    isDone,
-    act,
-    timeoutMs,
-    asking,
-  }: {
-    isDone: () => boolean;
-    act: () => void;
-    timeoutMs: number | null;
-    asking: Asking;
-  }): void {
+  /** Repeats `act` until `isDone`, which is checked every `pollMs` (by default, in every tick). Responds then, or at the deadline. */
+  until({ isDone, act, timeoutMs, asking, pollMs = 0 }: Goal): void {
     const startMs = this.#turn.now.monoMs;
     let actedMs = Number.NEGATIVE_INFINITY;
     const step = (): void => {
@@ -354,7 +324,7 @@ export class Admin {
         actedMs = monoMs;
         act();
       }
-      this.#turn.at(monoMs, step);
+      this.#turn.at(monoMs + pollMs, step);
     };
     step();
   }

@@ -17,6 +17,7 @@ export function partitionMetrics(
       config.votersOutgoing.length > 0 || !isConfigDurable ? 1 : 0,
     ),
     raft_log_bytes: sum(({ counts }) => counts.logBytes),
+    history_bytes: sum(({ state }) => state.header.history.bytes),
     applied_entries_total: sum(({ state }) => state.applied),
     conflicts_total: sum(({ state }) => state.header.conflicts.next),
     receipts_settled_total: sum(({ state }) => state.header.receipts.next),
@@ -25,12 +26,12 @@ export function partitionMetrics(
     region_log_bytes: sum(({ state }) =>
       [...state.header.origins.values()].reduce((total, { bytes }) => total + bytes, 0),
     ),
-    region_gaps_total: sum(({ links }) => links.intake.gapCount),
-    region_digest_mismatches_total: sum(({ links }) => links.mismatchCount),
-    region_set_back_total: sum(({ links }) => links.setBackCount),
-    region_exchanges_total: sum(({ links }) => links.exchange.doneCount),
-    region_exchanged_values_total: sum(({ links }) => links.exchange.mergedCount),
-    region_frames_malformed_total: sum(({ links }) => links.malformedCount),
+    region_gaps_total: sum(({ linkCounters }) => linkCounters.gaps),
+    region_digest_mismatches_total: sum(({ linkCounters }) => linkCounters.mismatches),
+    region_set_back_total: sum(({ linkCounters }) => linkCounters.setBacks),
+    region_exchanges_total: sum(({ linkCounters }) => linkCounters.exchanges),
+    region_exchanged_values_total: sum(({ linkCounters }) => linkCounters.exchangedValues),
+    region_frames_malformed_total: sum(({ linkCounters }) => linkCounters.malformed),
     session_reads_waiting: sum(({ causality }) => causality.count),
   };
 }

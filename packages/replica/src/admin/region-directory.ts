@@ -1,4 +1,4 @@
-import type { NodeId, PartitionId, RegionId, ReplicaId } from '@skerry/base';
+import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Asking } from '../turn/asking.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
@@ -6,58 +6,58 @@ import type { LogBatch } from '../ports/link.ts';
 import type { DirectoryEntry, Seen } from '../turn/replica-api.ts';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import type { ControlOperation, RegionStatus } from '@skerry/api';
-import { commandBytes, type Command } from '../state/command.ts';
-import type { RegionRecord } from '../state/region-record.ts';
+import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { partitionOfFrame } from '../regions/link-message.ts';
 import { partitionCountMax, rankOf, shown, sliceOf } from '../state/slice.ts';
+import { Progress } from './progress.ts';
+import { Synchronization } from './synchronization.ts';
 import { compareStamps } from '@skerry/crdt';
+import type { Admin } from './admin.ts';
+import type { Growth } from './growth.ts';
 
 type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;
 
-const retryEveryMs = 200;
+interface RegionDirectoryParts {
+  readonly partitions: readonly Partition[];
+  readonly places: Places;
+  readonly admin: Admin;
+  readonly growth: Growth;
+}
+
+const pollMs = 200;
 /** Longer than an election takes. */
 const strandedMs = 1_500;
 
 /** The regions as one node sees them: what it tells its owner, its clients and operators, and where frames go. */
 export class RegionDirectory {
+  readonly progress: Progress;
+  readonly synchronization: Synchronization;
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
-  readonly #onOtherSlice: (from: RegionId, modulus: number) => void;
+  readonly #admin: Admin;
+  readonly #growth: Growth;
   /** What others had applied of partitions that are not here when they answered, by partition. */
   readonly #elsewhere: Map<PartitionId, Map<ReplicaId, number>> = new Map();
   #isDue = true;
-  #nodes: RegionDirectoryEntry['nodes'] = [];
   #seenVersion = 0;
-  #malformed = 0;
+  malformedCount = 0;
   /** When a frame of another region could last be handed to a leader, by the monotonic clock. */
   #leaderAtMs: number;
   #isStranded = false;
 
-  /** `onOtherSlice`: a region speaks of a partition of this modulus, which is not what this node takes it to be. */
-  constructor(
-    turn: Turn,
-    { partitions, places }: { readonly partitions: readonly Partition[]; readonly places: Places },
-    onOtherSlice: (from: RegionId, modulus: number) => void,
-  ) {
-    this.#onOtherSlice = onOtherSlice;
+  constructor(turn: Turn, { partitions, places, admin, growth }: RegionDirectoryParts) {
+    this.#admin = admin;
+    this.#growth = growth;
     this.#turn = turn;
     this.#partitions = partitions;
     this.#places = places;
     this.#leaderAtMs = turn.now.monoMs;
-    for (const partition of partitions) this.adopt(partition);
-  }
-
-  /** A partition that this node has from now on. */
-  adopt({ links }: Partition): void {
-    links.setDirectory(() => this.#records());
-    links.setNodes(this.#nodes);
-  }
-
-  get malformedCount(): number {
-    return this.#malformed;
+    this.progress = new Progress(turn, { partitions, places });
+    this.synchronization = new Synchronization(turn, { partitions, places, progress: this.progress });
+    turn.regionRecords = () => this.#records();
   }
 
   changed(): void {
@@ -66,6 +66,8 @@ export class RegionDirectory {
 
   /** Other regions send to any node. One that is cut off from its own region, and not from them, must let them choose another. */
   tick(): void {
+    this.progress.tick();
+    this.synchronization.tick();
     const { monoMs } = this.#turn.now;
     if (this.#partitions.some((partition) => this.#reachesLeaderOf(partition))) this.#leaderAtMs = monoMs;
     const isStranded = monoMs - this.#leaderAtMs > strandedMs;
@@ -80,10 +82,9 @@ export class RegionDirectory {
 
   /** The members of this region, which the other regions are told of. */
   setMembers(members: readonly DirectoryEntry[]): void {
-    this.#nodes = members
+    this.#turn.nodes = members
       .filter(({ peerUrl }) => peerUrl !== '')
       .map(({ node, peerUrl, clientUrl, adminUrl }) => ({ node, peerUrl, clientUrl, adminUrl }));
-    for (const { links } of this.#partitions) links.setNodes(this.#nodes);
     this.#isDue = true;
   }
 
@@ -96,7 +97,7 @@ export class RegionDirectory {
       self: true,
       ...(this.#isStranded && { stranded: true as const }),
       evicted: false,
-      nodes: this.#nodes,
+      nodes: this.#turn.nodes,
       urls: [],
     };
     const known = this.#records();
@@ -146,18 +147,13 @@ export class RegionDirectory {
     }
   }
 
-  /** Those whose state this node has. */
-  get #here(): readonly Partition[] {
-    return this.#partitions.filter(({ id }) => !this.#places.isAway(id));
-  }
-
   /** Any node takes frames; the leader of their partition acts on them. */
   receiveFrame(from: RegionId, frame: Uint8Array): void {
     const number = partitionOfFrame(frame);
     const partition = this.#partitionOf(number);
     if (partition === null) {
-      if (number === null) this.#malformed++;
-      else this.#onOtherSlice(from, sliceOf(number, this.#turn.slices.roots).modulus);
+      if (number === null) this.malformedCount++;
+      else this.#growth.heardOf(from, sliceOf(number, this.#turn.slices.roots).modulus);
       return;
     }
     const leader = this.#places.leaderOf(partition.id);
@@ -174,67 +170,42 @@ export class RegionDirectory {
     this.#partitionOf(partition)?.links.published(origin, last);
   }
 
-  regionUp(region: RegionId): void {
-    for (const { links } of this.#partitions) links.regionUp(region);
-  }
-
-  regionDown(region: RegionId): void {
-    for (const { links } of this.#partitions) links.regionDown(region);
-  }
-
   request(operation: RegionOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
-    switch (operation.kind) {
-      case 'regions':
-        asking.answer({ kind: 'regions', regions: this.status() });
-        return null;
-      case 'addRegion':
-        if (operation.region === this.#turn.options.region)
-          return { code: 'BAD_REQUEST', detail: 'a region cannot add itself' };
-        if (!this.#hasRoomFor(operation.region))
-          return {
-            code: 'LIMIT_EXCEEDED',
-            detail: 'partitions have been split too many times to add another region; see docs/scaling.md',
-          };
-        this.#propose(
-          {
-            kind: 'regionSet',
-            region: operation.region,
-            urls: operation.urls,
-            nodes: null,
-            evicted: false,
-            changedAt: null,
-          },
-          timeoutMs,
-          asking,
-        );
-        return null;
-      case 'evictRegion': {
-        const known = this.#records().get(operation.region);
-        if (known === undefined) return { code: 'REGION_UNKNOWN', detail: `region ${operation.region} is unknown` };
-        this.#propose(
-          {
-            kind: 'regionSet',
-            region: operation.region,
-            urls: known.urls,
-            nodes: null,
-            evicted: true,
-            changedAt: null,
-          },
-          timeoutMs,
-          asking,
-        );
-        return null;
-      }
+    if (operation.kind === 'regions') {
+      asking.answer({ kind: 'regions', regions: this.status() });
+      return null;
     }
+    const { region } = operation;
+    const before = this.#records().get(region);
+    const evicted = operation.kind === 'evictRegion';
+    const urls = evicted ? before?.urls : operation.urls;
+    if (urls === undefined) return { code: 'REGION_UNKNOWN', detail: `region ${region} is unknown` };
+    if (region === this.#turn.options.region) return { code: 'BAD_REQUEST', detail: 'a region cannot add itself' };
+    if (!this.#hasRoomFor(region))
+      return {
+        code: 'LIMIT_EXCEEDED',
+        detail: 'partitions have been split too many times to add another region; see docs/scaling.md',
+      };
+    const isDone = (): boolean => {
+      const record = this.#records().get(region);
+      return (
+        record?.evicted === evicted && (before === undefined || compareStamps(record.changedAt, before.changedAt) > 0)
+      );
+    };
+    const act = (): void =>
+      this.#admin.propose({ kind: 'regionSet', region, urls, nodes: null, evicted, changedAt: null });
+    this.#admin.until({ isDone, act, timeoutMs, asking, pollMs });
+    return null;
   }
 
   status(): RegionStatus[] {
     const own: RegionStatus = {
       region: this.#turn.options.region,
       state: 'self',
-      nodes: this.#nodes,
+      nodes: this.#turn.nodes,
       clockOffsetMs: 0,
-      partitions: this.#here.map(({ id, state }) => {
+      synchronized: this.#turn.isSynchronized,
+      partitions: this.#places.hosted.map(({ id, state }) => {
         const applied = state.regions.applied(state.header.origin);
         return { partition: id, head: applied, applied, lagMs: 0, unacknowledged: 0 };
       }),
@@ -255,49 +226,17 @@ export class RegionDirectory {
 
   #statusOf(record: RegionRecord): RegionStatus {
     const { region, evicted, nodes } = record;
-    const isUp = this.#here.every(({ links }) => links.heard.isFresh(region));
-    const told = this.#partitions[0]?.links.heard.of(region) ?? null;
+    const isUp = this.#places.hosted.every(({ links }) => links.heard.isFresh(region));
     return {
       region,
       state: evicted ? 'evicted' : isUp ? 'up' : 'down',
       nodes,
-      clockOffsetMs: told === null ? null : Math.round(told.clockOffsetMs),
-      partitions: this.#here.map(({ state, links }) => links.status(state.header.regions.get(region) ?? record)),
+      clockOffsetMs: this.progress.clockOffsetMs(region),
+      unconfirmed: this.progress.unconfirmed(region),
+      partitions: this.#places.hosted.map(({ state, links }) =>
+        links.status(state.header.regions.get(region) ?? record),
+      ),
     };
-  }
-
-  /** Until partition 0 says so; a lost proposal is made again. */
-  #propose(command: Extract<Command, { kind: 'regionSet' }>, timeoutMs: number | null, asking: Asking): void {
-    const { monoMs: startMs } = this.#turn.now;
-    const before = this.#records().get(command.region)?.changedAt;
-    const isDone = (): boolean => {
-      const record = this.#records().get(command.region);
-      return (
-        record?.evicted === command.evicted && (before === undefined || compareStamps(record.changedAt, before) > 0)
-      );
-    };
-    const step = (): void => {
-      if (!asking.isOpen()) return;
-      if (isDone()) return asking.answer({ kind: 'done' });
-      const { monoMs } = this.#turn.now;
-      if (timeoutMs !== null && monoMs - startMs >= timeoutMs)
-        return asking.answer({
-          kind: 'error',
-          code: 'NO_LEADER',
-          detail: 'the operation timed out, but may still take effect',
-        });
-      this.#proposeOnce(command);
-      this.#turn.at(monoMs + retryEveryMs, step);
-    };
-    step();
-  }
-
-  #proposeOnce(command: Extract<Command, { kind: 'regionSet' }>): void {
-    const partition = this.#partitions[0];
-    if (partition?.canPropose !== true) return;
-    if (partition.isLeader) return partition.proposals.proposeOwn(command);
-    const commands = [commandBytes(command)];
-    this.#turn.send(partition.leader as NodeId, { kind: 'forward', partition: partition.id, number: 0, commands });
   }
 
   #records(): ReadonlyMap<RegionId, RegionRecord> {

@@ -28,6 +28,21 @@ export interface PartitionCore {
   /** Commands can be handed to a leader that is likely to commit them. */
   readonly canPropose: boolean;
   readonly proposals: ProposalQueue;
+  readonly linkCounters: LinkCounters;
+}
+
+/** What has happened between a partition and other regions since the start, for the metrics. */
+export class LinkCounters {
+  /** Batches that did not follow the entries received before. */
+  gaps = 0;
+  /** Frames and batches that could not be decoded. */
+  malformed = 0;
+  /** Digests that differed at equal positions. */
+  mismatches = 0;
+  /** Times that another region knew this region's log differently. */
+  setBacks = 0;
+  exchanges = 0;
+  exchangedValues = 0;
 }
 
 /** The leader's way into the log. */

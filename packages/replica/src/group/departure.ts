@@ -1,11 +1,10 @@
-import { ByteReader, ByteWriter, type NodeId, type PartitionId, type ReplicaId } from '@skerry/base';
-import { logIndex, membersOf, type ConfigState, type Message, type Raft } from '@skerry/raft';
-import type { StateMachine } from '../state/state-machine.ts';
+import type { NodeId, ReplicaId } from '@skerry/base';
+import { logIndex, membersOf, type Message } from '@skerry/raft';
+import { decoded, encoded, count } from '../state/record.ts';
 import { isJoining } from './membership.ts';
 import { raftKeys } from '../store/keys.ts';
-import type { StagedStore } from '../store/staged-store.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
-import type { Turn } from '../turn/turn.ts';
+import type { PartitionCore } from './core.ts';
 
 type Leave = Extract<PeerMessage, { kind: 'leave' }>;
 type Left = Extract<PeerMessage, { kind: 'left' }>;
@@ -18,13 +17,7 @@ export interface LifeBegun {
 }
 
 /** What a node's part in the group is at the moment. */
-interface Part {
-  readonly id: PartitionId;
-  readonly turn: Turn;
-  readonly raft: Raft;
-  readonly config: ConfigState;
-  readonly isLeader: boolean;
-  readonly state: StateMachine;
+interface Part extends PartitionCore {
   afterDisk(effect: LifeBegun): void;
 }
 
@@ -53,7 +46,7 @@ export class Departure {
 
   constructor(part: Part) {
     this.#part = part;
-    this.#life = lifeOf(part.turn.store, part.id);
+    this.#life = decoded(count, part.turn.store.get(raftKeys(part.id).life)) ?? 0;
   }
 
   get isStill(): boolean {
@@ -103,7 +96,7 @@ export class Departure {
     if (this.#stillSinceMs === null) {
       this.#stillSinceMs = monoMs;
       this.#life++;
-      turn.store.put(raftKeys(id).life, new ByteWriter(8).varint(this.#life).finish());
+      turn.store.put(raftKeys(id).life, encoded(count, this.#life));
     }
     this.#part.afterDisk({ kind: 'lifeBegun', leader, life: this.#life });
   }
@@ -132,10 +125,4 @@ export class Departure {
   isLetGo({ life, term }: Left): boolean {
     return this.isStill && life === this.#life && term >= this.#part.raft.status().term;
   }
-}
-
-/** 0: the node never left the group. */
-function lifeOf(store: Pick<StagedStore, 'get'>, partition: PartitionId): number {
-  const record = store.get(raftKeys(partition).life);
-  return record === undefined ? 0 : new ByteReader(record).varint();
 }

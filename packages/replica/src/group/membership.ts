@@ -3,7 +3,7 @@ import { logIndex, simpleConfig, type ConfigState, type MemberChange, type Raft 
 import type { PartitionCore } from './core.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { StoredLog } from './stored-log.ts';
-import type { MemberRecord } from '../state/member-record.ts';
+import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 
 /**
@@ -126,11 +126,10 @@ export class Membership {
   #seed(): void {
     const { id, config, proposals } = this.#partition;
     if (id !== 0) return;
-    const empty = { replica: null, announced: false, peerUrl: '', clientUrl: '', adminUrl: '' };
     // In one entry: whoever is not in a directory that has somebody is removed.
     proposals.proposeTogether([
-      ...config.voters.map((node) => ({ kind: 'memberSet' as const, member: { ...empty, node, learner: false } })),
-      ...config.learners.map((node) => ({ kind: 'memberSet' as const, member: { ...empty, node, learner: true } })),
+      ...config.voters.map((node) => ({ kind: 'memberSet' as const, member: blankMember(node, false) })),
+      ...config.learners.map((node) => ({ kind: 'memberSet' as const, member: blankMember(node, true) })),
     ]);
   }
 

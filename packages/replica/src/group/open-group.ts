@@ -1,15 +1,16 @@
 import type { PartitionId } from '@skerry/base';
-import { simpleConfig, type Raft, type SnapshotMeta } from '@skerry/raft';
+import { simpleConfig, Raft, term, logIndex, type SnapshotMeta } from '@skerry/raft';
 import { joiningConfig, standAlone } from './membership.ts';
-import { openRaft } from './open-raft.ts';
 import { isForgotten, StoredLog } from './stored-log.ts';
-import { isPlacedElsewhere } from '../state/placement.ts';
+import { isPlacedElsewhere } from '../state/cluster/placement.ts';
 import { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
 import type { Turn } from '../turn/turn.ts';
 
 /** The log of a new cluster starts behind this position, so that a node that joins always gets the first members by snapshot. */
 export const logStart = { index: 1, term: 1 };
+
+const applyBytesMax = 4 * 1_024 * 1_024;
 
 interface OpenGroup {
   readonly generation: number;
@@ -38,6 +39,24 @@ export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => Sna
     standAlone(state, log, options.node);
   // After a crash between the two: what the log has not, the feed has not either.
   state.trimFeed(log.firstIndex() - 1);
-  const raft = openRaft(turn, log, { config: state.header.config, applied: state.applied, initial });
-  return { generation, state, log, raft };
+  const hardState = log.hardState() ?? { term: term(initial.term), vote: null, commit: logIndex(initial.index) };
+  const stored = { hardState, config: state.header.config, applied: logIndex(state.applied) };
+  return { generation, state, log, raft: new Raft(raftOptions(options), log, stored) };
+}
+
+function raftOptions({ node, random, timing, limits }: Turn['options']): ConstructorParameters<typeof Raft>[0] {
+  return {
+    id: node,
+    random,
+    heartbeatTicks: timing.heartbeatTicks,
+    electionTicksMin: timing.electionTicksMin,
+    electionTicksMax: timing.electionTicksMax,
+    appendBytesMax: limits.batchBytesMax,
+    inflightAppendsMax: 256,
+    inflightBytesMax: 16 * limits.batchBytesMax,
+    uncommittedBytesMax: limits.uncommittedBytesMax,
+    // What stays longer outlives two young collections, and waits for a full one with the frame that it came in.
+    entriesCachedBytesMax: limits.batchBytesMax,
+    applyBytesMax,
+  };
 }

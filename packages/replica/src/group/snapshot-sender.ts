@@ -1,8 +1,9 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { SnapshotMeta } from '@skerry/raft';
-import { raftKeys, stateKeys } from '../store/keys.ts';
+import { logIndex, term as termOf, type SnapshotMeta } from '@skerry/raft';
+import type { StateKeys } from '../store/keys.ts';
 import type { StorageRecord, StorageSource, StorageView } from '../ports/storage.ts';
 import { decodeHeader } from '../state/header.ts';
+import { activeKeys } from '../state/stored.ts';
 import type { Turn } from '../turn/turn.ts';
 
 interface Transfer {
@@ -24,32 +25,25 @@ const stalledMs = 10_000;
 export class SnapshotSender {
   readonly #turn: Turn;
   readonly #partition: PartitionId;
-  readonly #storage: StorageSource;
   readonly #onEnd: (to: NodeId, ok: boolean) => void;
   readonly #transfers: Map<NodeId, Transfer> = new Map();
   #nextId = 1;
   #prefix = '';
 
-  constructor(options: {
-    turn: Turn;
-    partition: PartitionId;
-    storage: StorageSource;
-    onEnd: (to: NodeId, ok: boolean) => void;
-  }) {
-    this.#turn = options.turn;
-    this.#partition = options.partition;
-    this.#storage = options.storage;
-    this.#onEnd = options.onEnd;
+  constructor(turn: Turn, partition: PartitionId, onEnd: (to: NodeId, ok: boolean) => void) {
+    this.#turn = turn;
+    this.#partition = partition;
+    this.#onEnd = onEnd;
   }
 
   /** Durable state, as it would be sent now. */
   newest(): SnapshotMeta | null {
-    return readMeta(this.#storage, this.#partition)?.meta ?? null;
+    return readMeta(this.#turn.store.durableSource, this.#partition)?.meta ?? null;
   }
 
   start(to: NodeId, term: number): void {
     this.#drop(to);
-    const view = this.#storage.view();
+    const view = this.#turn.store.durableSource.view();
     const found = readMeta(view, this.#partition);
     if (found === null) {
       view.close();
@@ -91,10 +85,6 @@ export class SnapshotSender {
 
   peerDown(to: NodeId): void {
     if (this.#transfers.has(to)) this.#end(to, false);
-  }
-
-  stop(): void {
-    for (const to of [...this.#transfers.keys()]) this.#end(to, false);
   }
 
   get activeCount(): number {
@@ -160,17 +150,10 @@ function hasRoom({ lastSent, nextNumber, acknowledged }: Transfer): boolean {
 function readMeta(
   storage: Pick<StorageSource, 'get'>,
   partition: PartitionId,
-): { meta: SnapshotMeta; keys: ReturnType<typeof stateKeys> } | null {
-  const keys = stateKeys(partition, storage.get(raftKeys(partition).generation)?.[0] ?? 0);
+): { meta: SnapshotMeta; keys: StateKeys } | null {
+  const keys = activeKeys(storage, partition);
   const record = storage.get(keys.header);
   if (record === undefined) return null;
   const header = decodeHeader(record);
-  return {
-    meta: {
-      index: header.applied as SnapshotMeta['index'],
-      term: header.term as SnapshotMeta['term'],
-      config: header.config,
-    },
-    keys,
-  };
+  return { meta: { index: logIndex(header.applied), term: termOf(header.term), config: header.config }, keys };
 }

@@ -1,4 +1,4 @@
-import { assert, ByteReader, ByteWriter, crc32, type PartitionId } from '@skerry/base';
+import { assert, ByteReader, ByteWriter, crc32, Slab, type PartitionId } from '@skerry/base';
 import {
   decodeEntry,
   decodeHardState,
@@ -19,6 +19,7 @@ import type { StagedStore } from '../store/staged-store.ts';
 
 /** A record begins with its link of the hash chain, big-endian. */
 const chainBytes = 4;
+const slab = new Slab();
 
 /** Where the log starts: the last entry that is not in it any more. */
 interface Base {
@@ -46,6 +47,8 @@ export class StoredLog implements LogReader {
   /** Entries before this offset of the arrays were compacted; they are cut off now and then. */
   #head = 0;
   #bytes = 0;
+  /** The commit index of the stored hard state. */
+  storedCommit: number;
 
   /** Verifies the whole log. `initial` is where the log of a new node starts. */
   constructor(
@@ -63,6 +66,7 @@ export class StoredLog implements LogReader {
     const record = store.get(this.#keys.log);
     this.#base = record === undefined ? { ...initial, chain: 0 } : decodeBase(record);
     this.#verify();
+    this.storedCommit = this.hardState()?.commit ?? 0;
   }
 
   hardState(): HardState | null {
@@ -73,6 +77,7 @@ export class StoredLog implements LogReader {
   putHardState(state: HardState): void {
     const writer = new ByteWriter(64);
     encodeHardState(writer, state);
+    this.storedCommit = state.commit;
     this.#store.put(this.#keys.hard, writer.finish());
   }
 
@@ -139,7 +144,7 @@ export class StoredLog implements LogReader {
     this.#terms.length = cut;
     let chain = cut === this.#head ? this.#base.chain : (this.#chains[cut - 1] as number);
     for (const entry of entries) {
-      const writer = new ByteWriter(entry.data.length + 32).u32(0);
+      const writer = new ByteWriter(entry.data.length + 32, slab).u32(0);
       encodeEntry(writer, entry);
       const record = writer.finish();
       const body = record.subarray(chainBytes);

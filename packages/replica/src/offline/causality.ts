@@ -1,22 +1,29 @@
-import type { Asking } from '../turn/asking.ts';
+import type { ReplicaId } from '@skerry/base';
+import { dotToText } from '@skerry/crdt';
+import type { Causality, ClientRequest } from '@skerry/api';
+import { partIn } from '../state/regions/seen-in.ts';
 import type { OfflineCore } from './core.ts';
-import type { Causality } from '@skerry/api';
-import { partIn } from '../state/seen-in.ts';
+import type { Gates } from './gates.ts';
 
-interface Waiting {
-  /** What is to be read. */
-  readonly key: string;
+interface Wanted {
   readonly after: Causality;
-  readonly run: (behind: boolean) => void;
-  readonly asking: Asking;
+  readonly operation: ClientRequest['operation'];
+  readonly isOpen: () => boolean;
+  readonly run: () => void;
 }
 
-/** Reads of sessions that have seen more elsewhere: each waits until its node has applied that, or for its deadline (I13). */
-export class CausalityWaits {
-  readonly #partition: OfflineCore;
-  #waiting: Waiting[] = [];
+/** Beyond this many, the misses are forgotten, which only costs one more wait each. */
+const missesMax = 1_024;
 
-  constructor(partition: OfflineCore) {
+/** Decides whether one replica has what a session has seen (I13), and holds the waits of the wait stage until it does. */
+export class CausalityWaits {
+  readonly #partition: OfflineCore & { readonly gates: Gates };
+  #waiting: Wanted[] = [];
+  /** By log, the lowest position that did not arrive in time. */
+  readonly #missedPositions: Map<ReplicaId, number> = new Map();
+  readonly #missedDots: Set<string> = new Set();
+
+  constructor(partition: OfflineCore & { readonly gates: Gates }) {
     this.#partition = partition;
   }
 
@@ -24,44 +31,73 @@ export class CausalityWaits {
     return this.#waiting.length;
   }
 
-  /** Runs `run` as soon as `after` is applied here; with `behind` once `timeoutMs` is over. */
-  wait(after: Causality, timeoutMs: number | null, { key, asking, run }: Omit<Waiting, 'after'>): void {
-    if (this.#covers(after, key)) return run(false);
-    const waiting = { after, key, run, asking };
-    this.#waiting.push(waiting);
-    if (timeoutMs === null) return;
-    const { turn } = this.#partition;
-    turn.at(turn.now.monoMs + timeoutMs, () => {
-      const at = this.#waiting.indexOf(waiting);
-      if (at < 0) return;
-      this.#waiting.splice(at, 1);
-      if (asking.isOpen()) run(true);
-    });
+  has({ after, operation }: Wanted): boolean {
+    const { state } = this.#partition;
+    const own = this.#own(after);
+    if (own === null || state.regions.isReplacing()) return false;
+    const key = 'key' in operation && !(operation.kind === 'watch' && operation.prefix) ? operation.key : null;
+    const { positions, dots } = this.#lacking(own, showsPending(operation));
+    return positions.length + dots.length === 0 && !state.regions.arrivals.keepsBack(key, own.positions);
   }
 
-  /** More is known here: entries were applied, or pending writes came. */
+  wait(wanted: Wanted): void {
+    this.#waiting.push(wanted);
+    if (showsPending(wanted.operation)) return;
+    // A gate makes this node promote the writes that it holds for other nodes.
+    const { pending, gates } = this.#partition;
+    const held = this.#own(wanted.after)?.dots.flatMap((dot) => pending.find(dot) ?? []) ?? [];
+    gates.wait(held, () => {}, wanted.isOpen);
+  }
+
+  /** Entries were applied, or pending writes became durable. */
   applied(): void {
     if (this.#waiting.length === 0) return;
-    const ready = this.#waiting.filter(({ after, key }) => this.#covers(after, key));
-    if (ready.length === 0) return;
-    this.#waiting = this.#waiting.filter((one) => !ready.includes(one));
-    for (const { asking, run } of ready) if (asking.isOpen()) run(false);
+    const ready = new Set(this.#waiting.filter((wanted) => this.has(wanted)));
+    if (ready.size > 0) this.#waiting = this.#waiting.filter((wanted) => !ready.has(wanted));
+    for (const { run } of ready) run();
   }
 
   prune(): void {
-    this.#waiting = this.#waiting.filter(({ asking }) => asking.isOpen());
+    this.#waiting = this.#waiting.filter(({ isOpen }) => isOpen());
   }
 
-  #covers(after: Causality, key: string): boolean {
-    const { state, pending, slice, turn } = this.#partition;
-    const own = partIn(after, slice, turn.slices.roots);
-    if (own === null) return false;
-    const { positions, dots } = own;
-    return (
-      !state.regions.isReplacing() &&
-      positions.every(({ origin, sequence }) => state.regions.taken(origin) >= sequence) &&
-      !state.regions.arrivals.keepsBack(key, positions) &&
-      dots.every((dot) => state.header.context.has(dot) || pending.find(dot)?.durable === true)
-    );
+  /** Records a wait that timed out. The writes of a lost region may never arrive, and later requests should not each wait for them. */
+  missed(after: Causality): void {
+    if (this.#missedPositions.size > missesMax) this.#missedPositions.clear();
+    if (this.#missedDots.size > missesMax) this.#missedDots.clear();
+    const { positions, dots } = this.#lacking(this.#own(after) ?? after, true);
+    for (const { origin, sequence } of positions)
+      if (!this.#isMissed({ origin, sequence })) this.#missedPositions.set(origin, sequence);
+    for (const dot of dots) this.#missedDots.add(dotToText(dot));
   }
+
+  /** True if `after` includes something that an earlier wait has missed and that is still missing. */
+  wasMissed(after: Causality): boolean {
+    const { positions, dots } = this.#lacking(this.#own(after) ?? after, true);
+    return positions.some((one) => this.#isMissed(one)) || dots.some((dot) => this.#missedDots.has(dotToText(dot)));
+  }
+
+  #isMissed({ origin, sequence }: Causality['positions'][number]): boolean {
+    const missed = this.#missedPositions.get(origin) ?? Infinity;
+    return missed <= sequence && missed > this.#partition.state.regions.taken(origin);
+  }
+
+  #own(after: Causality): Causality | null {
+    return partIn(after, this.#partition.slice, this.#partition.turn.slices.roots);
+  }
+
+  #lacking({ positions, dots }: Causality, countsPending: boolean): Causality {
+    const { state, pending } = this.#partition;
+    return {
+      positions: positions.filter(({ origin, sequence }) => state.regions.taken(origin) < sequence),
+      dots: dots.filter(
+        (dot) => !state.header.context.has(dot) && !(countsPending && pending.find(dot)?.durable === true),
+      ),
+    };
+  }
+}
+
+/** Other operations either show pending writes or promote them first. These need them committed. */
+function showsPending({ kind }: ClientRequest['operation']): boolean {
+  return !['watch', 'conflicts', 'txn', 'history', 'range'].includes(kind);
 }

@@ -1,6 +1,7 @@
 import { applyOperation, type Value } from '@skerry/crdt';
 import type { Held, PendingWrites } from './pending.ts';
 import type { ReadAhead } from './read-ahead.ts';
+import { nameOf } from '../state/promotion/copies.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 
 interface Parts {
@@ -16,7 +17,7 @@ interface Made {
   readonly ahead: Value | null | undefined;
   readonly held: Held[];
   view: Value | null;
-  /** Of the writes in `held`, by client and sequence. */
+  /** Of the writes in `held`. */
   readonly names: Set<string>;
 }
 
@@ -54,11 +55,7 @@ export class LocalViews {
   /** Of what a crash would not undo: a context that named the dot of such a write would name another one after the restart. */
   shown(key: string): Value | null {
     const held = this.#parts.pending.ofKey(key);
-    return this.#made(
-      key,
-      held.filter(({ durable }) => durable),
-      false,
-    );
+    return this.#made(key, held.length === 0 ? held : held.filter(({ durable }) => durable), false);
   }
 
   #made(key: string, held: readonly Held[], keep: boolean): Value | null {
@@ -70,9 +67,8 @@ export class LocalViews {
     const { context } = state.header;
     if (pending.isLastOnly(key) && state.copies.isAsWritten(last) && isRegisterOnly(committed))
       return applyOperation(committed, last.write.op, context).state;
-    const view = state.copies
-      .distinct(held, committed)
-      .reduce((before: Value | null, op) => applyOperation(before, op, context).state, committed);
+    let view = committed;
+    for (const op of state.copies.distinct(held, committed)) view = applyOperation(view, op, context).state;
     if (keep) {
       if (this.#kept.size >= keptMax) this.#kept.clear();
       this.#kept.set(key, { ahead, held: [...held], view, names: new Set(held.map(nameOf)) });
@@ -95,10 +91,6 @@ export class LocalViews {
     }
     return true;
   }
-}
-
-function nameOf({ client, sequence }: Held): string {
-  return `${client}:${sequence}`;
 }
 
 function isRegisterOnly(value: Value | null): boolean {

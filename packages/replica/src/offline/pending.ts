@@ -2,12 +2,13 @@ import { ByteReader, ByteWriter, type ClientId, type NodeId, type PartitionId, t
 import { compareDots, compareStamps, type Dot } from '@skerry/crdt';
 import { BySequence } from '../turn/by-sequence.ts';
 import { pendingKeys, type PendingKeys } from '../store/keys.ts';
-import { encodeCommand } from '../state/command.ts';
-import { decodePending, encodePending, type PendingWrite } from '../state/pending-write.ts';
-import type { Promotion } from '../state/promotion.ts';
+import { commandIdOf, type CommandId } from '../state/command-id.ts';
+import { encodeCommand, type Command } from '../state/command.ts';
+import { decodePending, encodePending, type PendingWrite } from '../state/promotion/pending-write.ts';
+import type { Promotion } from '../state/promotion/promotion.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Asking } from '../turn/asking.ts';
-import type { Answer } from '@skerry/api';
+import type { Answer, Idempotency } from '@skerry/api';
 
 /** What one turn brought: one record, which goes with the last of its writes. */
 interface Pack {
@@ -56,6 +57,7 @@ export class Held implements PendingWrite {
   readonly write: Promotion;
   readonly client: ClientId;
   readonly sequence: number;
+  readonly idempotency: Idempotency | undefined;
   readonly origin: NodeId;
   /** When this node got it; monotonic clock, 0 after a restart. */
   readonly heldSinceMs: number;
@@ -76,12 +78,13 @@ export class Held implements PendingWrite {
   #holders: Set<NodeId> | null = null;
 
   constructor(
-    { write, client, sequence, origin }: Omit<PendingWrite, 'command'>,
+    { write, client, sequence, idempotency, origin }: Omit<PendingWrite, 'command'>,
     place: { pack: Pack; start: number; end: number; durable: boolean; heldSinceMs: number },
   ) {
     this.write = write;
     this.client = client;
     this.sequence = sequence;
+    this.idempotency = idempotency;
     this.origin = origin;
     this.heldSinceMs = place.heldSinceMs;
     this.pack = place.pack;
@@ -137,6 +140,8 @@ export class PendingWrites {
   readonly #byDot: Map<ReplicaId, Map<number, Held>> = new Map();
   readonly #byKey: Map<string, OfKey> = new Map();
   readonly #byWrite: BySequence<Held> = new BySequence();
+  /** By the name of the idempotency key. Of several attempts, the first that arrived. */
+  readonly #byIdempotency: Map<string, Held> = new Map();
   /** Accepted by other nodes. */
   readonly #foreign: Set<Held> = new Set();
   /** Two copies of one write were held at once, since there was last nothing. */
@@ -189,6 +194,10 @@ export class PendingWrites {
     return this.#byKey.get(key)?.held ?? noneHeld;
   }
 
+  ofKeys(keys: readonly string[]): readonly Held[] {
+    return keys.flatMap((key) => this.ofKey(key));
+  }
+
   /** True if one of the key was accepted by another node. */
   isForeign(key: string): boolean {
     return (this.#byKey.get(key)?.foreign ?? 0) > 0;
@@ -212,15 +221,14 @@ export class PendingWrites {
     return this.#byWrite.get({ client, sequence }) ?? null;
   }
 
+  /** An earlier attempt with this idempotency key, which any node may have accepted. */
+  findAttempt({ name }: Idempotency): Held | null {
+    return this.#byIdempotency.get(name) ?? null;
+  }
+
   /** Holds a write of this node, whose dot is new, from now on; its record enters the next batch. */
-  hold(pending: Omit<PendingWrite, 'command'> & { readonly answeredBelow: number }): Held {
-    return this.#hold(pending, (writer) =>
-      encodeCommand(writer, {
-        kind: 'promote',
-        id: { client: pending.client, sequence: pending.sequence, answeredBelow: pending.answeredBelow },
-        write: pending.write,
-      }),
-    );
+  hold(pending: Omit<PendingWrite, 'command'> & CommandId): Held {
+    return this.#hold(pending, { kind: 'promote', id: commandIdOf(pending), write: pending.write });
   }
 
   /** The same for one that another node sent; the message it came in is not kept. */
@@ -228,7 +236,7 @@ export class PendingWrites {
     const known = this.find(received.write.op.dot);
     if (known !== null) return known;
     const pending = decodePending(new ByteReader(pendingBytes(received)));
-    return this.#hold(pending, (writer) => void writer.raw(pending.command));
+    return this.#hold(pending, pending.command);
   }
 
   /** Both halves of a split hold all that the whole held. What is on the disk there counts as being so here: a crash undoes the split, too. */
@@ -269,6 +277,8 @@ export class PendingWrites {
     this.#bytes -= held.bytes;
     this.#releaseOfKey(held);
     if (this.#byWrite.get(held) === held) this.#byWrite.delete(held);
+    if (held.idempotency !== undefined && this.findAttempt(held.idempotency) === held)
+      this.#byIdempotency.delete(held.idempotency.name);
     this.#foreign.delete(held);
     if (this.#count === 0) this.#hasCopies = false;
     held.pack.left--;
@@ -276,7 +286,7 @@ export class PendingWrites {
     return held;
   }
 
-  #hold(pending: Omit<PendingWrite, 'command'>, encode: (writer: ByteWriter) => void): Held {
+  #hold(pending: Omit<PendingWrite, 'command'>, command: Command | Uint8Array): Held {
     if (this.#open !== null && this.#open.writer.length >= packBytesMax) this.flush();
     const { pack, writer, writes } = (this.#open ??= {
       pack: { key: this.#keys.pack(this.#nextPack++), bytes: new Uint8Array(0), left: 0 },
@@ -286,7 +296,8 @@ export class PendingWrites {
     });
     writer.text(pending.origin);
     const start = writer.length;
-    encode(writer);
+    if (command instanceof Uint8Array) writer.raw(command);
+    else encodeCommand(writer, command);
     const heldSinceMs = this.#turn.now.monoMs;
     const held = new Held(pending, { pack, start, end: writer.length, durable: false, heldSinceMs });
     writes.push(held);
@@ -303,11 +314,12 @@ export class PendingWrites {
     if (ofReplica === undefined) this.#byDot.set(op.dot.replica, (ofReplica = new Map()));
     ofReplica.set(op.dot.sequence, held);
     let ofKey = this.#byKey.get(key);
-    if (ofKey === undefined) this.#byKey.set(key, (ofKey = { held: [], typed: 0, foreign: 0 }));
-    let at = ofKey.held.length;
-    while (at > 0 && compareStamps((ofKey.held[at - 1] as Held).write.op.stamp, op.stamp) > 0) at--;
-    if (at === ofKey.held.length) ofKey.held.push(held);
-    else ofKey.held.splice(at, 0, held);
+    if (ofKey === undefined) this.#byKey.set(key, (ofKey = { held: [held], typed: 0, foreign: 0 }));
+    else {
+      let at = ofKey.held.length;
+      while (at > 0 && compareStamps((ofKey.held[at - 1] as Held).write.op.stamp, op.stamp) > 0) at--;
+      ofKey.held.splice(at, 0, held);
+    }
     if (op.body.type !== 'register') ofKey.typed++;
     if (held.origin !== this.#turn.options.node) {
       ofKey.foreign++;
@@ -315,6 +327,9 @@ export class PendingWrites {
     }
     if (this.#byWrite.get(held) !== undefined) this.#hasCopies = true;
     this.#byWrite.set(held, held);
+    if (held.idempotency === undefined) return;
+    if (this.findAttempt(held.idempotency) === null) this.#byIdempotency.set(held.idempotency.name, held);
+    else this.#hasCopies = true;
   }
 
   #releaseOfKey(held: Held): void {

@@ -4,7 +4,7 @@ import { dotFromText, dotToText, type Dot } from '@skerry/crdt';
 
 import type { OfflineCore } from './core.ts';
 import type { Held } from './pending.ts';
-import type { PendingWrite } from '../state/pending-write.ts';
+import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
 import { RefusedPushes } from './refused-pushes.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';

@@ -16,7 +16,7 @@ import {
   type ValueLimits,
   type WriteRequest,
 } from '@skerry/crdt';
-import { errorAnswer, reusedId } from '../writes/answers.ts';
+import { errorAnswer, keyReused, reusedId, writeAnswer } from '../writes/answers.ts';
 import { nodeRecordKey } from '../store/keys.ts';
 import { limitDetail } from '../writes/limited.ts';
 import { formatReceipt, versionOf } from '../state/names.ts';
@@ -24,11 +24,13 @@ import type { OfflineCore } from './core.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';
 import type { Acknowledgement, Held, WriteHeld } from './pending.ts';
-import type { Answer, WriteId, WriteOperation } from '@skerry/api';
+import type { Answer, Idempotency, WriteId, WriteOperation } from '@skerry/api';
+import type { CommandId } from '../state/command-id.ts';
+import { noEarlierAttempt } from '../state/idempotency.ts';
 import { readList } from '../state/fields.ts';
-import { updateRequestOf } from '../state/write-request.ts';
+import { updateRequestOf } from '../state/values/write-request.ts';
 import type { Turn } from '../turn/turn.ts';
-import { viewOf } from '../state/view.ts';
+import { viewOf } from '../state/values/view.ts';
 import { numberOf, rankOf, writerIn, type Slice } from '../state/slice.ts';
 
 /** The parts of a partition that a write without quorum goes through. */
@@ -77,12 +79,20 @@ export class Quorumless {
     },
   ): void {
     const { answer } = asking;
-    const again = partition.pending.findWrite(id.client, id.sequence);
+    const { idempotency } = id;
+    const replayed = idempotency === undefined ? null : this.#replay(partition, idempotency);
+    if (replayed !== null) return partition.afterDisk({ kind: 'writeSettled', asking, answer: replayed });
+    const attempt = idempotency === undefined ? null : partition.pending.findAttempt(idempotency);
+    if (attempt !== null && attempt.idempotency?.fingerprint !== idempotency?.fingerprint) return answer(keyReused);
+    const again = attempt ?? partition.pending.findWrite(id.client, id.sequence);
     if (again !== null && again.write.key !== operation.key) return answer(reusedId);
     const before = again === null ? this.#settledBefore(partition, id) : null;
     if (before !== null) return partition.afterDisk({ kind: 'writeSettled', asking, answer: before });
     const copies = operation.w ?? 1;
     if (again !== null) return this.#whenHeld(partition, again, { copies, timeoutMs, asking });
+    // Without a quorum, only a real write can record an idempotency key.
+    if (idempotency !== undefined && idempotency.mode !== 'write')
+      return answer(writeAnswer(operation.kind, '', noEarlierAttempt));
     const { limits } = this.#turn.options;
     if (this.#turn.storageFull) return answer(errorAnswer('STORAGE_FULL', 'the disk of this node is full'));
     if (partition.pending.isFull(limits)) {
@@ -111,7 +121,7 @@ export class Quorumless {
   #hold(
     partition: Holder,
     operation: QuorumlessOperation,
-    id: WriteId,
+    id: CommandId,
   ): Held | Extract<Answer, { kind: 'error' }> | null {
     const { node } = this.#turn.options;
     const seen = partition.views.local(operation.key);
@@ -141,8 +151,8 @@ export class Quorumless {
       base: seen === null ? null : valueStamp(seen),
       baseDeleted: seen !== null && isTombstone(seen),
     };
-    const { client, sequence, answeredBelow } = id;
-    return partition.pending.hold({ client, sequence, answeredBelow, origin: node, write });
+    const { client, sequence, answeredBelow, idempotency, note } = id;
+    return partition.pending.hold({ client, sequence, answeredBelow, idempotency, note, origin: node, write });
   }
 
   /**
@@ -196,8 +206,22 @@ export class Quorumless {
     const result = partition.state.resultOf(session, id);
     if (result?.kind !== 'promoted')
       return errorAnswer('SEQUENCE_ANSWERED', 'the response to this write was already delivered');
-    const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(partition.id), result.dot);
-    return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(result.stamp), receipt };
+    return this.#promoted(partition, result);
+  }
+
+  /** The response if an earlier attempt with this idempotency key is committed. */
+  #replay(partition: Holder, idempotency: Idempotency): Answer | null {
+    const first = partition.state.idempotency.find(idempotency);
+    if (first === null) return null;
+    if (first.fingerprint !== idempotency.fingerprint) return keyReused;
+    return first.result.kind === 'promoted'
+      ? this.#promoted(partition, first.result)
+      : writeAnswer('update', '', first.result);
+  }
+
+  #promoted({ id }: Holder, { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null }): Answer {
+    const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(id), dot);
+    return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(stamp), receipt };
   }
 }
 

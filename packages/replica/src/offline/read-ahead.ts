@@ -1,5 +1,5 @@
-import { ByteWriter } from '@skerry/base';
-import { encodeValue, type Value } from '@skerry/crdt';
+import type { Value } from '@skerry/crdt';
+import { encoded, keyValue } from '../state/record.ts';
 
 interface Ahead {
   readonly value: Value | null;
@@ -25,7 +25,7 @@ export class ReadAhead {
     const known = this.#byKey.get(key);
     if (known !== undefined && known.applied >= applied) return;
     this.#forget(key);
-    const bytes = key.length + sizeOf(value);
+    const bytes = key.length + (value === null ? 0 : encoded(keyValue, value, 256).length);
     this.#byKey.set(key, { value, applied, bytes });
     this.#bytes += bytes;
     this.#appliedMax = Math.max(this.#appliedMax, applied);
@@ -57,11 +57,4 @@ export class ReadAhead {
     this.#bytes -= this.#byKey.get(key)?.bytes ?? 0;
     this.#byKey.delete(key);
   }
-}
-
-function sizeOf(value: Value | null): number {
-  if (value === null) return 0;
-  const writer = new ByteWriter(256);
-  encodeValue(writer, value);
-  return writer.finish().length;
 }

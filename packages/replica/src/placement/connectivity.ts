@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import { unreachedFeature } from '../state/features.ts';
-import type { MemberRecord } from '../state/member-record.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { Turn } from '../turn/turn.ts';
 
 const reportEveryMs = 500;

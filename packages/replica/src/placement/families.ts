@@ -1,25 +1,16 @@
 import type { PartitionId } from '@skerry/base';
 import { parseTicket, ticketText, type Answer, type ClientRequest } from '@skerry/api';
-import { orderId, type LeaseOrder } from '../state/lease-order.ts';
-import { isSeenIn } from '../state/seen-in.ts';
+import { orderId, type LeaseOrder } from '../state/leases/lease-order.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
-import { behindOf, writeAnswer } from '../writes/answers.ts';
+import { writeAnswer } from '../writes/answers.ts';
 import { leaseKeysIn, withLeaseKeys } from '../writes/lease-keys.ts';
-import { orderMsMax } from './elsewhere.ts';
-
-/** Nobody gives such a name to a counter or the like, which would be an error in place of an answer. */
-const probe = { kind: 'get', key: '\u0000', consistent: false } as const;
-
-/** One request to one partition. */
-interface Errand {
-  readonly partition: PartitionId;
-  readonly request: ClientRequest;
-}
+import type { RequestForwarder } from './request-forwarder.ts';
+import { placeholderKey } from './scope.ts';
 
 type Ordered = Answer & { readonly order: LeaseOrder };
 
-/** What the root of a family says to the node that asked it, which is to tell the others. */
+/** The root's response to a grant or revocation. The forwarding node passes its order on to the other descendants. */
 export function withOrder(answer: Answer, { lease, ttlMs, order, atMs }: LeaseOrder): Ordered {
   return { ...answer, order: { lease, ttlMs, order, atMs } };
 }
@@ -29,78 +20,62 @@ function isOrdered(answer: Answer): answer is Ordered {
 }
 
 /**
- * Clients know the partitions that their region began with, the roots. Some of what they ask of a root that has split concerns its whole
- * family, and the answers become one:
+ * Clients know only a region's initial partitions, the roots. Some requests for a root that has split concern all of its descendants, its
+ * family, and their responses are merged:
  *
- * - A lease holds keys of any of them, so each has it (`state/lease-order.ts`).
- * - A ticket, or the receipt of a write from before the split, does not say where its key is.
- * - A client that has read after all that it saw of a root takes the node to have all of that.
+ * - A lease can hold keys in any descendant, so each has a copy (`state/leases/lease-order.ts`).
+ * - A ticket, or a receipt from before the split, does not identify its key.
  */
 export class Families {
   readonly #turn: Turn;
-  readonly #ask: (errand: Errand, asking: Asking) => void;
+  readonly #forwarder: RequestForwarder;
 
-  constructor(turn: Turn, ask: (errand: Errand, asking: Asking) => void) {
+  constructor(turn: Turn, forwarder: RequestForwarder) {
     this.#turn = turn;
-    this.#ask = ask;
-  }
-
-  /** The partitions to ask, that of its key first; null: the request concerns no family. `scope`: see `scopeOf`. */
-  concerned({ operation, after }: ClientRequest, scope: readonly PartitionId[]): readonly PartitionId[] | null {
-    const { slices } = this.#turn;
-    const [own] = scope;
-    if (!slices.isSplit || own === undefined || operation.kind === 'list') return null;
-    if (operation.kind === 'conflicts' || operation.kind === 'watch') return null;
-    if (scope.length > 1) return scope;
-    if (after === undefined || (operation.kind !== 'get' && operation.kind !== 'read')) return null;
-    const others = slices.familyOf(own).filter((id) => id !== own && isSeenIn(after, slices.of(id), slices.roots));
-    return others.length === 0 ? null : [own, ...others];
+    this.#forwarder = forwarder;
   }
 
   ask(request: ClientRequest, partitions: readonly PartitionId[], asking: Asking): void {
-    const { operation, after, timeoutMs } = request;
+    const { operation } = request;
     const startMs = this.#turn.now.monoMs;
-    const isRead = operation.kind === 'get' || operation.kind === 'read';
-    const forOthers: ClientRequest =
-      isRead && after !== undefined
-        ? { operation: probe, after, timeoutMs: Math.min(timeoutMs ?? orderMsMax, orderMsMax) }
-        : request;
     const isForRoot = operation.kind === 'leaseGrant' || operation.kind === 'leaseRevoke';
     const asked = isForRoot ? partitions.slice(0, 1) : partitions;
-    const errands = asked.map((partition, at) => ({ partition, request: at === 0 ? request : forOthers }));
-    this.#askAll(errands, asking.isOpen, (answer) => {
+    this.#askAll(asked, { request, isWanted: asking.isOpen }, (answer) => {
       if (isOrdered(answer)) this.#handOn(answer, { request, partitions, asking, startMs });
       else asking.answer(answer);
     });
   }
 
-  /** No fence stops that: what the root has decided stands. At the deadline the client gets a ticket, and its node goes on from here. */
+  /** The root's decision is final, so no fence stops this. At the deadline the client gets a ticket, whose resolution resumes here. */
   #handOn({ order, ...answer }: Ordered, { request, partitions, asking, startMs }: Call): void {
     const { options } = this.#turn;
     const { lease, ttlMs } = order;
     const [root = 0, ...others] = partitions;
-    const { key } = probe;
+    const key = placeholderKey;
     const told: ClientRequest = {
       operation: ttlMs === 0 ? { kind: 'leaseRevoke', lease, key } : { kind: 'leaseGrant', lease, key, ttlMs },
       id: { ...orderId(order), retry: true },
       timeoutMs: null,
     };
-    const errands = others.map((partition) => ({ partition, request: told }));
-    this.#askAll(errands, asking.isOpen, () => asking.answer(answer));
+    this.#askAll(others, { request: told, isWanted: asking.isOpen }, () => asking.answer(answer));
     const { operation, id, timeoutMs } = request;
     const name = operation.kind === 'resolve' ? parseTicket(operation.ticket) : id;
     if (timeoutMs === null || name == null) return;
-    const ticket = (): string => ticketText({ ...name, region: options.region, partition: root });
+    const ticket = ticketText({ ...name, region: options.region, partition: root });
     const late = writeAnswer(operation.kind === 'resolve' ? 'resolve' : 'leaseRevoke', ticket, { kind: 'undecided' });
     this.#turn.at(startMs + timeoutMs + options.timing.fenceGraceMs, () => asking.answer(late));
   }
 
-  /** `onAnswer` is called once, when they have said enough. */
-  #askAll(errands: readonly Errand[], isWanted: () => boolean, onAnswer: (answer: Answer) => void): void {
-    const answers: (Answer | null)[] = errands.map(() => null);
-    const kind = errands[0]?.request.operation.kind;
+  /** Calls `onAnswer` once, as soon as the responses determine the result. */
+  #askAll(
+    partitions: readonly PartitionId[],
+    { request, isWanted }: { readonly request: ClientRequest; readonly isWanted: () => boolean },
+    onAnswer: (answer: Answer) => void,
+  ): void {
+    const answers: (Answer | null)[] = partitions.map(() => null);
+    const { kind } = request.operation;
     let isAnswered = false;
-    errands.forEach((errand, at) => {
+    partitions.forEach((partition, at) => {
       const isOpen = (): boolean => !isAnswered && answers[at] === null && isWanted();
       const answer = (given: Answer): void => {
         if (!isOpen()) return;
@@ -110,7 +85,7 @@ export class Families {
         if (isAnswered) onAnswer(given);
         else if (answers.every((one) => one !== null)) onAnswer(joined(kind, answers));
       };
-      this.#ask(errand, { isOpen, answer });
+      this.#forwarder.ask(request, [partition], { isOpen, answer });
     });
   }
 }
@@ -141,11 +116,6 @@ function joined(kind: string | undefined, answers: readonly Answer[]): Answer {
   const error = answers.find((one) => one.kind === 'error');
   const withOutcome = (outcome: string): Answer | undefined => answers.find((one) => outcomeOf(one) === outcome);
   switch (kind) {
-    case 'get':
-    case 'read': {
-      const isAllHere = answers.slice(1).every((one) => one.kind === 'key' && one.valid && one.behind !== true);
-      return isAllHere ? first : behindOf(first);
-    }
     case 'receipt':
       return (
         answers.find((one) => one.kind === 'receipt' && (one.state === 'accepted' || one.timeout)) ?? error ?? first
@@ -164,9 +134,9 @@ function joined(kind: string | undefined, answers: readonly Answer[]): Answer {
   }
 }
 
-/** True of what a node is asked for the sake of a family, whose first node has let it in. */
-export function isErrand({ operation }: ClientRequest): boolean {
+/** True for a sub-request that may be one of several for a family. The sending node has already admitted the request. */
+export function isFamilyPart({ operation }: ClientRequest): boolean {
   const { kind } = operation;
-  if (kind === 'get') return operation.key === probe.key;
+  if (kind === 'get') return operation.key === placeholderKey;
   return kind === 'resolve' || kind === 'receipt' || kind === 'renewLeases' || kind.startsWith('lease');
 }

@@ -1,262 +1,230 @@
-import type { PartitionId } from '@skerry/base';
-import type { ClientRequest, ControlOperation } from '@skerry/api';
-import { formatCursor, parseCursor, type CursorPositions } from '../reads/cursors.ts';
-import { stateBroken } from '../reads/watches.ts';
-import type { NodeAnswer, RequestHandle, WatchPage } from '../turn/replica-api.ts';
+import type { NodeId, PartitionId } from '@skerry/base';
+import { formatCursor, isFromOtherEpoch, parseCursor, withEpoch, type CursorPositions } from '../reads/cursors.ts';
+import { behindAfterMs } from '../reads/leader-contact.ts';
+import { stateBroken, type WatchOperation } from '../reads/watches.ts';
+import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { Elsewhere } from './elsewhere.ts';
-import type { Shares } from './shares.ts';
+import type { RequestForwarder } from './request-forwarder.ts';
+import type { SubRequests, SentSubRequest } from './sub-requests.ts';
 
-type WatchOperation = Extract<ControlOperation, { kind: 'watch' }>;
-
-interface Part {
-  readonly partitions: readonly PartitionId[];
-  ask: number | null;
-  /** It has a page for whoever says that there is room. */
-  isWaiting: boolean;
-  /** The client has some of its state, and not all. */
-  isCut: boolean;
+interface Context {
+  readonly turn: Turn;
+  readonly forwarder: RequestForwarder;
+  readonly subRequests: SubRequests;
 }
 
-/** Events that wait until a state is told to its end; beyond it the watch starts over. */
+interface ClientWatch {
+  readonly handle: RequestHandle;
+  readonly operation: WatchOperation;
+  readonly partitions: readonly PartitionId[];
+  /** The watch has ended itself with an error. */
+  readonly onOver: () => void;
+}
+
+/** The watch of some partitions on one node. */
+interface Source {
+  readonly partitions: readonly PartitionId[];
+  readonly sent: SentSubRequest;
+  /** It has another page, and waits until the client has room. */
+  isWaiting: boolean;
+  /** The client has received a part of its state. */
+  isInState: boolean;
+}
+
+/** The most events that may wait for the end of a state. Beyond it, the watch starts over. */
 const heldEventsMax = 50_000;
-const tryAgainMs = 50;
+const retryMs = 50;
 
 /**
- * A watch over partitions of which some are not here: one share for each node that has some, all told as one. Its cursor is that of any
- * watch. When one of the nodes has to tell the current state, all do, one after the other, since what is not in a state is gone.
+ * Merges the watches of several nodes into one, with an ordinary cursor. If one node has to send its state, all do, one after the other,
+ * because a client drops the keys that a state lacks.
  */
 export class JoinedWatch {
-  readonly #turn: Turn;
-  readonly #elsewhere: Elsewhere;
-  readonly #shares: Shares;
-  readonly #handle: RequestHandle;
-  readonly #operation: WatchOperation;
-  readonly #partitions: readonly PartitionId[];
-  readonly #onOver: () => void;
-  /** By partition: told up to here; null: nobody has said yet where the watch begins. */
+  readonly #context: Context;
+  readonly #watch: ClientWatch;
+  /** By partition: the client has the changes up to this index; null: not known yet. */
   readonly #positions: CursorPositions;
-  #parts: Part[] = [];
-  /** Partitions of which the state is still to be told; null: the changes are. */
-  #untold: readonly PartitionId[] | null = null;
-  /** The client has a part of the state. */
-  #isBegun = false;
-  /** Changes that wait: of partitions whose state was told, while that of others is, or until all have said where they begin. */
-  #held: { readonly part: Part; readonly page: WatchPage }[] = [];
-  /** How often it started over: what was to be done later is for one of these times. */
-  #round = 0;
-  #isOver = false;
+  readonly #sources: Set<Source> = new Set();
+  /** The partitions whose state is still to be sent. Empty while the watch follows changes. */
+  #unsent: readonly PartitionId[] = [];
+  /** The client has received a part of the state. */
+  #isInState = false;
+  /** Changes that wait for the end of the state, or until every source has reported where it starts. */
+  #held: { readonly source: Source; readonly page: WatchPage }[] = [];
+  /** Partitions without a responding source, and since when. */
+  readonly #silentSinceMs: Map<PartitionId, number> = new Map();
+  /** Partitions that have been silent for too long, or whose source reports `behind`. */
+  readonly #behind: Set<PartitionId> = new Set();
+  /** Incremented to cancel scheduled retries. */
+  #generation = 0;
 
-  /** `cursor`: as {@link parseCursor} has it; null: from now on; '' : first the state. */
-  constructor(
-    { turn, elsewhere, shares }: { readonly turn: Turn; readonly elsewhere: Elsewhere; readonly shares: Shares },
-    {
-      handle,
-      operation,
-      partitions,
-      onOver,
-    }: {
-      readonly handle: RequestHandle;
-      readonly operation: WatchOperation;
-      readonly partitions: readonly PartitionId[];
-      /** It has ended by itself, with an answer that says so. */
-      readonly onOver: () => void;
-    },
-  ) {
-    this.#turn = turn;
-    this.#elsewhere = elsewhere;
-    this.#shares = shares;
-    this.#handle = handle;
-    this.#operation = operation;
-    this.#partitions = partitions;
-    this.#onOver = onOver;
-    const { cursor } = operation;
-    const known = cursor === null || cursor === '' ? null : parseCursor(cursor, turn.options.region, turn.slices);
-    this.#positions = known ?? Array.from({ length: turn.slices.count }, () => null);
-    if (cursor === '') this.#startOver();
-    else this.#follow(partitions);
+  constructor(context: Context, watch: ClientWatch) {
+    this.#context = context;
+    this.#watch = watch;
+    const { options, slices } = context.turn;
+    const { cursor } = watch.operation;
+    const known = cursor ? parseCursor(cursor, options.region, slices) : null;
+    this.#positions = known ?? Array.from({ length: slices.count }, () => null);
+    if (cursor === '' || isFromOtherEpoch(cursor, context.turn)) this.#startOver();
+    else this.#follow(watch.partitions);
   }
 
-  /** Ends it, and answers how another watch goes on; null: none can, and the client is told so. */
+  /** Ends the watch, and returns an operation that continues it; null: that is impossible, and the client got an error. */
   take(): WatchOperation | null {
     this.stop();
-    if (this.#isBegun) {
-      this.#turn.answer(this.#handle, stateBroken);
+    const { handle, operation } = this.#watch;
+    if (this.#isInState) {
+      this.#context.turn.answer(handle, stateBroken);
       return null;
     }
-    const isBegun = this.#partitions.every((id) => this.#positions[id] !== null);
-    return { ...this.#operation, cursor: this.#untold === null ? (isBegun ? this.#cursorText() : null) : '' };
+    return { ...operation, cursor: this.#unsent.length > 0 ? '' : this.#hasPositions() ? this.#cursor() : null };
   }
 
   stop(): void {
-    this.#isOver = true;
-    this.#endParts();
+    this.#generation++;
+    for (const { sent } of this.#sources) sent.cancel();
+    this.#sources.clear();
   }
 
   /** The client has room for the next page. */
   ready(): void {
-    if (this.#untold !== null && this.#parts.every(({ isWaiting }) => !isWaiting)) {
-      this.#tellNextState();
-      return;
-    }
-    for (const part of this.#parts) {
-      if (!part.isWaiting || part.ask === null) continue;
-      part.isWaiting = false;
-      this.#shares.ready(part.ask);
+    const waiting = [...this.#sources].filter(({ isWaiting }) => isWaiting);
+    if (waiting.length === 0) return this.#requestState();
+    for (const source of waiting) {
+      source.isWaiting = false;
+      source.sent.ready();
     }
   }
 
-  #endParts(): void {
-    for (const { ask } of this.#parts) if (ask !== null) this.#shares.end(ask);
-    this.#parts = [];
-  }
-
-  /** The changes of these from where they were told. */
   #follow(partitions: readonly PartitionId[]): void {
-    for (const { to, partitions: some } of this.#elsewhere.groupsOf(partitions)) {
-      if (to === null) {
-        this.#later(() => this.#follow(some));
-        continue;
-      }
-      const isNew = some.some((id) => this.#positions[id] === null);
-      const cursor = isNew ? null : this.#cursorText();
-      const part = this.#begin(some, { to, cursor }, (page) => this.#changes(part, page));
+    for (const { to, partitions: some } of this.#context.forwarder.groupsOf(partitions)) {
+      if (to === null) this.#retry(some, () => this.#follow(some));
+      else this.#open(to, some, this.#hasPositions(some) ? this.#bareCursor() : null);
     }
   }
 
-  #begin(
-    partitions: readonly PartitionId[],
-    {
-      to,
-      cursor,
-    }: { readonly to: NonNullable<ReturnType<Elsewhere['groupsOf']>[number]['to']>; readonly cursor: string | null },
-    onPage: (page: WatchPage) => void,
-  ): Part {
-    const request: ClientRequest = { operation: { ...this.#operation, cursor }, timeoutMs: null };
-    const part: Part = { partitions, ask: null, isWaiting: false, isCut: false };
-    this.#parts.push(part);
-    part.ask = this.#shares.begin({
+  /** Asks the next node for its part of the state, unless one is still sending. */
+  #requestState(): void {
+    if ([...this.#sources].some((source) => this.#sendsState(source))) return;
+    for (const { to, partitions } of this.#context.forwarder.groupsOf(this.#unsent))
+      if (to !== null) return this.#open(to, partitions, '');
+    if (this.#unsent.length > 0) this.#retry(this.#unsent, () => this.#requestState());
+  }
+
+  #open(to: NodeId, partitions: readonly PartitionId[], cursor: string | null): void {
+    const sent = this.#context.subRequests.send({
       to,
       partitions,
-      request,
-      onAnswer: (answer: NodeAnswer) => {
-        if (this.#isOver) return;
-        if (answer.kind === 'watch') return onPage(answer);
-        // That node can take no more watches, or has forgotten where this one was.
-        this.#lost(part);
-      },
-      onEnd: () => this.#lost(part),
+      request: { operation: { ...this.#watch.operation, cursor }, timeoutMs: null },
+      // After an error, such as too many watches, another attempt can succeed.
+      onAnswer: (answer) => (answer.kind === 'watch' ? this.#received(source, answer) : this.#lost(source)),
+      onEnd: () => this.#lost(source),
     });
-    return part;
+    const source: Source = { partitions, sent, isWaiting: false, isInState: false };
+    this.#sources.add(source);
   }
 
-  #lost(part: Part): void {
-    if (this.#isOver || !this.#parts.includes(part)) return;
-    this.#parts = this.#parts.filter((one) => one !== part);
+  #lost(source: Source): void {
+    if (!this.#sources.delete(source)) return;
     // Its successor resumes from what the client was sent, and so sends these again.
-    this.#held = this.#held.filter((one) => one.part !== part);
-    this.#later(() => {
-      if (part.isCut) this.#startOver();
-      else if (this.#isUntold(part)) this.#tellNextState();
-      else this.#follow(part.partitions);
-    });
+    this.#held = this.#held.filter((one) => one.source !== source);
+    if (source.isInState) return this.#startOver();
+    const { partitions } = source;
+    this.#retry(partitions, () => (this.#sendsState(source) ? this.#requestState() : this.#follow(partitions)));
   }
 
-  #later(run: () => void): void {
-    const round = this.#round;
-    this.#turn.at(this.#turn.now.monoMs + tryAgainMs, () => {
-      if (!this.#isOver && round === this.#round) run();
-    });
+  /** Schedules another attempt, and tells the client when the partitions have had no source for too long. */
+  #retry(partitions: readonly PartitionId[], run: () => void): void {
+    const { turn } = this.#context;
+    const { monoMs } = turn.now;
+    const generation = this.#generation;
+    turn.at(monoMs + retryMs, () => generation === this.#generation && run());
+    const wasBehind = this.#behind.size > 0;
+    for (const id of partitions) {
+      const sinceMs = this.#silentSinceMs.get(id) ?? monoMs;
+      this.#silentSinceMs.set(id, sinceMs);
+      if (monoMs - sinceMs >= behindAfterMs) this.#behind.add(id);
+    }
+    if (!wasBehind && this.#behind.size > 0 && this.#unsent.length === 0 && this.#hasPositions()) this.#sendChanges();
   }
 
-  #changes(part: Part, page: WatchPage): void {
-    if (page.reset !== undefined) return this.#startOver();
-    this.#held.push({ part, page });
-    if (this.#untold !== null) {
+  #received(source: Source, page: WatchPage): void {
+    for (const id of source.partitions) {
+      this.#silentSinceMs.delete(id);
+      if (page.behind === true) this.#behind.add(id);
+      else this.#behind.delete(id);
+    }
+    if (page.reset !== undefined) return this.#sendsState(source) ? this.#sendState(source, page) : this.#startOver();
+    this.#held.push({ source, page });
+    if (this.#unsent.length > 0) {
       if (this.#held.reduce((sum, one) => sum + one.page.events.length, 0) > heldEventsMax) this.#startOver();
-      else if (page.more === true && part.ask !== null) this.#shares.ready(part.ask);
+      else if (page.more === true) source.sent.ready();
       return;
     }
-    part.isWaiting = page.more === true;
-    const heard = new Set(this.#held.flatMap((one) => one.part.partitions));
-    if (this.#partitions.some((id) => this.#positions[id] === null && !heard.has(id))) return;
-    this.#tell();
+    source.isWaiting = page.more === true;
+    const heard = new Set(this.#held.flatMap((one) => one.source.partitions));
+    if (this.#hasPositions(this.#watch.partitions.filter((id) => !heard.has(id)))) this.#sendChanges();
   }
 
-  #isUntold({ partitions }: Part): boolean {
-    return partitions.some((id) => this.#untold?.includes(id));
-  }
-
-  /** From the beginning of the state. Who has a part of one has to ask for that himself, see {@link stateBroken}. */
+  /** A client that has a part of a state must ask for the new one itself; see {@link stateBroken}. */
   #startOver(): void {
-    if (this.#isBegun) {
-      this.stop();
-      this.#turn.answer(this.#handle, stateBroken);
-      this.#onOver();
-      return;
+    this.stop();
+    if (this.#isInState) {
+      this.#context.turn.answer(this.#watch.handle, stateBroken);
+      return this.#watch.onOver();
     }
-    this.#round++;
-    this.#endParts();
     this.#held = [];
     this.#positions.fill(null);
-    this.#untold = this.#partitions;
-    this.#tellNextState();
+    this.#unsent = this.#watch.partitions;
+    this.#requestState();
   }
 
-  #tellNextState(): void {
-    // A page of one is on its way.
-    if (this.#parts.some((part) => this.#isUntold(part))) return;
-    const groups = this.#elsewhere.groupsOf(this.#untold ?? []);
-    const group = groups.find(({ to }) => to !== null);
-    if (group?.to == null) {
-      if (groups.length > 0) this.#later(() => this.#tellNextState());
-      return;
+  #sendState(source: Source, { events, cursor, reset }: WatchPage): void {
+    source.isWaiting = source.isInState = reset === 'more';
+    if (reset === 'last') {
+      this.#advance(source, cursor);
+      this.#unsent = this.#unsent.filter((id) => !source.partitions.includes(id));
     }
-    const { to, partitions } = group;
-    const rest = groups.flatMap((one) => (one === group ? [] : one.partitions));
-    const part = this.#begin(partitions, { to, cursor: '' }, (page) => {
-      if (page.reset === undefined) return this.#changes(part, page);
-      // It started over itself, though its state was told.
-      if (!partitions.every((id) => this.#untold?.includes(id) === true)) return this.#startOver();
-      const isLast = page.reset === 'last';
-      part.isWaiting = !isLast;
-      part.isCut = !isLast;
-      if (isLast) {
-        this.#note(part, page.cursor);
-        this.#untold = rest.length === 0 ? null : rest;
-      }
-      const isWhole = this.#untold === null;
-      this.#isBegun = !isWhole;
-      const events = page.events;
-      this.#answer({
-        kind: 'watch',
-        events,
-        cursor: isWhole ? this.#cursorText() : '',
-        reset: isWhole ? 'last' : 'more',
-      });
-      if (isWhole && this.#held.length > 0) this.#tell();
-    });
+    this.#isInState = this.#unsent.length > 0;
+    if (this.#isInState) return this.#send({ kind: 'watch', events, cursor: '', reset: 'more' });
+    this.#send({ kind: 'watch', events, cursor: this.#cursor(), reset: 'last' });
+    if (this.#held.length > 0) this.#sendChanges();
   }
 
-  #note({ partitions }: Part, cursor: string): void {
-    const told = parseCursor(cursor, this.#turn.options.region, this.#turn.slices);
-    for (const id of partitions) this.#positions[id] = told?.[id] ?? this.#positions[id] ?? 0;
+  #sendChanges(): void {
+    const held = this.#held.splice(0);
+    // Positions advance only now, because a client that resumes from an earlier page must still get these changes.
+    for (const { source, page } of held) this.#advance(source, page.cursor);
+    const more = held.some(({ source }) => source.isWaiting) ? { more: true as const } : {};
+    this.#send({ kind: 'watch', events: held.flatMap(({ page }) => page.events), cursor: this.#cursor(), ...more });
   }
 
-  #tell(): void {
-    const more = this.#held.some(({ part }) => part.isWaiting) ? { more: true as const } : {};
-    const events = this.#held.flatMap(({ page }) => page.events);
-    // Not before they are told: whoever goes on elsewhere from an earlier answer is to hear them there.
-    for (const { part, page } of this.#held) this.#note(part, page.cursor);
-    this.#held = [];
-    this.#answer({ kind: 'watch', events, cursor: this.#cursorText(), ...more });
+  #send(page: WatchPage): void {
+    const marked: WatchPage = this.#behind.size > 0 ? { ...page, behind: true } : page;
+    this.#context.turn.answer(this.#watch.handle, marked);
   }
 
-  #answer(page: WatchPage): void {
-    this.#turn.answer(this.#handle, page);
+  #advance({ partitions }: Source, cursor: string): void {
+    const { options, slices } = this.#context.turn;
+    const reported = parseCursor(cursor, options.region, slices);
+    for (const id of partitions) this.#positions[id] = reported?.[id] ?? this.#positions[id] ?? 0;
   }
 
-  #cursorText(): string {
-    return formatCursor(this.#turn.options.region, this.#positions, this.#turn.slices);
+  #sendsState({ partitions }: Source): boolean {
+    return partitions.some((id) => this.#unsent.includes(id));
+  }
+
+  #hasPositions(partitions: readonly PartitionId[] = this.#watch.partitions): boolean {
+    return partitions.every((id) => this.#positions[id] !== null);
+  }
+
+  /** Sources get no epoch: this node has checked it, and a 0.2 node would reject it. */
+  #bareCursor(): string {
+    const { options, slices } = this.#context.turn;
+    return formatCursor(options.region, this.#positions, slices);
+  }
+
+  #cursor(): string {
+    return withEpoch(this.#bareCursor(), this.#context.turn);
   }
 }

@@ -1,8 +1,8 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Command } from '../state/command.ts';
-import type { MemberRecord } from '../state/member-record.ts';
-import type { PlacementTable } from '../state/placement.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
+import type { PlacementTable } from '../state/cluster/placement.ts';
 import type { Turn } from '../turn/turn.ts';
 import { place } from './place.ts';
 import type { Places } from './places.ts';

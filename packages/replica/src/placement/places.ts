@@ -3,14 +3,14 @@ import { isVoter } from '@skerry/raft';
 import type { Dot } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 
-import type { MemberRecord } from '../state/member-record.ts';
-import type { PlacementTable } from '../state/placement.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
+import type { PlacementTable } from '../state/cluster/placement.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
 import type { GroupFacts } from '../turn/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
-import { Keepers } from './keepers.ts';
 import { fullMembers, placeMembers } from './traits.ts';
 import { numberOf, sliceOf, type Slice } from '../state/slice.ts';
+import { ringOrders, type PlaceMember } from './place.ts';
 
 /** A group as its last known leader told of it. */
 export interface KnownGroup extends GroupFacts {
@@ -42,7 +42,10 @@ export class Places {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #events: PlacesEvents;
-  readonly #keepers: Keepers;
+  /** The members that can act as hint nodes. */
+  #members: readonly PlaceMember[] = [];
+  /** Their order on the ring, by partition. It is computed on first use after a change. */
+  #ringOrders: readonly (readonly NodeId[])[] = [];
   #table: PlacementTable | null = null;
   readonly #told: Map<PartitionId, KnownGroup & { readonly toldMs: number }> = new Map();
   /** Nodes that were asked as holders, and have not got it: the group changed, and its leader was lost before it told. */
@@ -57,11 +60,8 @@ export class Places {
     this.#turn = turn;
     this.#partitions = partitions;
     this.#events = events;
-    this.#keepers = new Keepers(turn);
     turn.keepersOf = (partition, least) =>
-      this.#table === null || partition === 0
-        ? turn.connected
-        : this.#keepers.of(partition, this.#holdersOf(partition), least);
+      this.#table === null || partition === 0 ? turn.connected : this.#keepersOf(partition, least);
   }
 
   /** null: every member holds everything. */
@@ -71,7 +71,9 @@ export class Places {
 
   setTable(table: PlacementTable | null, members: readonly MemberRecord[]): void {
     this.#table = table;
-    this.#keepers.setMembers(placeMembers(fullMembers(table, members), table));
+    const placed = placeMembers(fullMembers(table, members), table);
+    if (JSON.stringify(placed) !== JSON.stringify(this.#members)) this.#ringOrders = [];
+    this.#members = placed;
     this.#lookedMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -103,6 +105,11 @@ export class Places {
     return this.isAway(id) && !isHere && !isWanted && !isAtWork;
   }
 
+  /** The partitions whose groups this node is in, or is about to join. */
+  get hosted(): readonly Partition[] {
+    return this.#partitions.filter(({ id }) => !this.isAway(id));
+  }
+
   get awayCount(): number {
     return this.#away.size;
   }
@@ -126,6 +133,16 @@ export class Places {
     return denied === undefined ? holders : holders.filter((node) => !denied.has(node));
   }
 
+  /** The reachable replicas, and the next members on the ring as hint nodes until there are `least`, this node included. */
+  #keepersOf(partition: PartitionId, least: number): NodeId[] {
+    const { options, slices } = this.#turn;
+    const isPeer = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node);
+    const replicas = this.#holdersOf(partition).filter(isPeer);
+    if (replicas.length + 1 >= least) return replicas;
+    if (this.#ringOrders.length !== slices.count) this.#ringOrders = ringOrders(this.#members, slices.count);
+    return [...new Set([...replicas, ...(this.#ringOrders[partition] ?? []).filter(isPeer)])].slice(0, least - 1);
+  }
+
   /** `node` says that it has not got the partition. That holds until a leader tells of it. */
   denied(partition: PartitionId, node: NodeId): void {
     const denied = this.#denied.get(partition);
@@ -134,24 +151,13 @@ export class Places {
   }
 
   /** A node that can serve the partition now, the leader rather than another one; null: none can be reached. */
-  holderOf(partition: PartitionId, besides: ReadonlySet<NodeId>): NodeId | null {
+  holderOf(partition: PartitionId): NodeId | null {
     const group = this.groupOf(partition);
     if (group === null) return null;
     const { options } = this.#turn;
     const denied = this.#denied.get(partition) ?? nobody;
-    const candidates = [group.leader, ...group.voters].filter(
-      (node) => node !== options.node && this.#turn.canReach(node) && !denied.has(node),
-    );
-    return candidates.find((node) => !besides.has(node)) ?? candidates[0] ?? null;
-  }
-
-  /** The holder that would be asked has all writes under the prefix that this node keeps for it. */
-  isHandedOn(partition: PartitionId, prefix: string): boolean {
-    const pending = this.#partitions[partition]?.pending;
-    if (pending === undefined || pending.count === 0 || !this.isAway(partition)) return true;
-    const holder = this.holderOf(partition, nobody);
-    const kept = pending.keysWith(prefix).flatMap((key) => pending.ofKey(key));
-    return holder === null || kept.every((held) => held.isHeldBy(holder));
+    const canServe = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node) && !denied.has(node);
+    return canServe(group.leader) ? group.leader : (group.voters.find(canServe) ?? null);
   }
 
   /** True if the others do without the node: it has no vote, and if it can be reached, it has let go of the data, too. */
@@ -234,7 +240,7 @@ export class Places {
 
   /** What was taken here without a quorum, or is kept for others, goes once it is promoted. The holders know: this node has no log. */
   #askSettled({ id, pending }: Partition): void {
-    const holder = pending.count === 0 ? null : this.holderOf(id, nobody);
+    const holder = pending.count === 0 ? null : this.holderOf(id);
     if (holder === null) return;
     const holders = this.#holdersOf(id);
     const dots: Dot[] = [];

@@ -1,9 +1,42 @@
 import type { PartitionId } from '@skerry/base';
-import type { ClientRequest } from '@skerry/api';
+import type { After, ClientRequest } from '@skerry/api';
 import { ownReceipt, ownTicket } from '../state/names.ts';
 import { overlaps } from '../state/slice.ts';
 import type { Turn } from '../turn/turn.ts';
 import { keysOf } from '../writes/to-command.ts';
+
+type AnyOperation = ClientRequest['operation'];
+
+/** A sub-request names its partition, so any key will do. No client can store a value of another type under this one. */
+export const placeholderKey = '\u0000';
+
+export function isKeyRead(operation: AnyOperation): operation is Extract<AnyOperation, { kind: 'get' | 'read' }> {
+  return operation.kind === 'get' || operation.kind === 'read';
+}
+
+/** A quorum-less write. */
+export function isLocalWrite(
+  operation: AnyOperation,
+): operation is Extract<AnyOperation, { kind: 'set' | 'delete' | 'update' }> & { readonly consistent: false } {
+  return (
+    (operation.kind === 'set' || operation.kind === 'delete' || operation.kind === 'update') && !operation.consistent
+  );
+}
+
+/** The request's `after` in its general form. `root` is the initial partition of its key, to which the older form refers. */
+export function afterOf({ after, operation }: ClientRequest, root: number): After | null {
+  if (after === undefined || 'partitions' in after) return after ?? null;
+  return isKeyRead(operation) ? { partitions: [{ ...after, partition: root }], waitMs: null } : null;
+}
+
+/** The request with what is left of its timeout and its wait after `elapsedMs`. */
+export function shortened<R extends ClientRequest>(request: R, elapsedMs: number): R {
+  const left = (ms: number | null): number | null => (ms === null ? null : Math.max(0, Math.ceil(ms - elapsedMs)));
+  const { after, timeoutMs } = request;
+  if (elapsedMs === 0) return request;
+  const waits = after !== undefined && 'waitMs' in after && { after: { ...after, waitMs: left(after.waitMs) } };
+  return { ...request, timeoutMs: left(timeoutMs), ...waits };
+}
 
 /** Which partitions a node needs to have to serve a request; 'all' of them, or none. */
 export function scopeOf(
@@ -13,12 +46,12 @@ export function scopeOf(
   switch (operation.kind) {
     case 'list':
     case 'conflicts':
+    case 'historyStatus':
       return 'all';
     case 'watch':
+    case 'history':
+    case 'range':
       return operation.prefix ? 'all' : [slices.partitionOf(operation.key)];
-    case 'get':
-    case 'read':
-      return [slices.partitionOf(operation.key)];
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke':
@@ -39,11 +72,15 @@ export function scopeOf(
         .map((key) => slices.partitionOf(key));
     case 'status':
     case 'regions':
+    case 'voters':
+    case 'forceVoters':
+    case 'replicated':
     case 'addRegion':
     case 'evictRegion':
     case 'transferLeadership':
     case 'changeMembers':
     case 'splitPartitions':
+    case 'setHistory':
       return [];
     default:
       return [slices.partitionOf(operation.key)];
@@ -53,16 +90,20 @@ export function scopeOf(
 /** The keys of a call that wants a quorum, or the prefix of all of them; none of any other request. */
 export function consistentKeysOf(operation: ClientRequest['operation']): readonly string[] | string {
   switch (operation.kind) {
-    case 'get':
-    case 'read':
-      return operation.consistent ? [operation.key] : [];
     case 'list':
       return operation.consistent ? operation.prefix : [];
+    case 'history':
+    case 'range':
+      if (!operation.consistent) return [];
+      return operation.prefix ? operation.key : [operation.key];
+    case 'get':
+    case 'read':
     case 'set':
     case 'delete':
     case 'update':
       return operation.consistent ? [operation.key] : [];
     case 'swap':
+    case 'purge':
     case 'txn':
       return keysOf(operation);
     default:

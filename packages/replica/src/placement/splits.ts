@@ -59,14 +59,14 @@ export class Splits {
       const { division } = whole;
       if (!division.isDue) continue;
       do division.step();
-      while (
-        !division.isCopied &&
-        division.canGoOn &&
-        this.#turn.hasTime() &&
-        this.#turn.store.deferredBytes < 2 ** 21
-      );
+      while (!division.isCopied && division.canGoOn && this.#turn.hasTime() && !this.#hasMuchToSave);
+      if (this.#hasMuchToSave) this.#turn.saveState();
       if (division.isCopied) this.#divide(whole);
     }
+  }
+
+  get #hasMuchToSave(): boolean {
+    return this.#turn.store.deferredBytes >= 2 ** 21;
   }
 
   /** The state of `whole` has come by snapshot, and is that of a half, or of a smaller part. */

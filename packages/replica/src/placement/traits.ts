@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
-import type { MemberRecord } from '../state/member-record.ts';
-import type { MemberTraits, PlacementTable } from '../state/placement.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
+import type { MemberTraits, PlacementTable } from '../state/cluster/placement.ts';
 import type { ReplicaOptions } from '../turn/replica-api.ts';
 import type { PlaceMember } from './place.ts';
 

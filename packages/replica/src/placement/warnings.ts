@@ -1,5 +1,5 @@
-import type { MemberRecord } from '../state/member-record.ts';
-import type { PlacementTable } from '../state/placement.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
+import type { PlacementTable } from '../state/cluster/placement.ts';
 import { fullMembers } from './traits.ts';
 
 /** The region goes on, and is not as safe as its operators meant it to be. */

@@ -1,13 +1,15 @@
 import type { RegionId } from '@skerry/base';
+import { epochFeature } from '../state/features.ts';
 import { parentOf, splitFactorMax } from '../state/slice.ts';
 import type { Slices } from '../turn/slices.ts';
+import type { Turn } from '../turn/turn.ts';
 
-/** By partition, an index of its log; null: none is known, as the partition had not come about. */
+/** By partition, an index of its log; null: the partition did not exist yet. */
 export type CursorPositions = (number | null)[];
 
 const index = /^[0-9a-z]{1,10}$/;
 
-/** `REGION:INDEX.INDEX…`, and `_INDEX.INDEX…` of partitions that came of splits. Indices mean something in their region alone. */
+/** `REGION:INDEX.INDEX…`, followed by `_INDEX.INDEX…` for partitions that splits have created. */
 export function formatCursor(region: RegionId, positions: Readonly<CursorPositions>, { roots }: Slices): string {
   const texts = Array.from(positions, (position) => position?.toString(36) ?? '');
   const ofRoots = `${region}:${texts
@@ -18,9 +20,20 @@ export function formatCursor(region: RegionId, positions: Readonly<CursorPositio
   return ofHalves.length === 0 ? ofRoots : `${ofRoots}_${ofHalves.join('.')}`;
 }
 
-/** null: not a cursor of this store. The log of a half goes on with the indices of the whole, so a cursor from before a split holds for both. */
+/** Appends `@EPOCH` in a region that was recovered. While a member cannot parse that, the cursor resumes with a reset instead. */
+export function withEpoch(cursor: string, turn: Turn): string {
+  const { value } = turn.epoch;
+  return value === 0 || !turn.regionKnows(epochFeature) ? cursor : `${cursor}@${value.toString(36)}`;
+}
+
+/** The cursor's indices may name entries that a recovery has replaced. */
+export function isFromOtherEpoch(cursor: string | null, { epoch }: Turn): boolean {
+  return cursor !== null && (cursor.split('@')[1] ?? '0') !== epoch.value.toString(36);
+}
+
+/** null: not a cursor of this region. Both halves of a split continue their parent's indices, so an earlier cursor is valid for both. */
 export function parseCursor(cursor: string, region: RegionId, slices: Slices): CursorPositions | null {
-  const [name, indices = '', ...rest] = cursor.split(':');
+  const [name, indices = '', ...rest] = cursor.replace(/@[0-9a-z]+$/, '').split(':');
   const [ofRoots = [], ofHalves = [], ...more] = indices.split('_').map((part) => part.split('.'));
   if (name !== region || rest.length + more.length > 0) return null;
   if (ofRoots.length !== slices.roots || ofHalves.length >= slices.roots * splitFactorMax) return null;

@@ -1,42 +1,40 @@
 import type { Asking } from '../turn/asking.ts';
-import { compareText, Fifo } from '@skerry/base';
+import { compareText, Fifo, type PartitionId } from '@skerry/base';
 import { stampToText, valueStamp, type Value } from '@skerry/crdt';
-import { prefixEnd } from '../store/keys.ts';
 import type { Partition } from '../partition.ts';
-import { contentBytes, type Answer, type ListEntry, type ReadOperation } from '@skerry/api';
-import type { WaitingRead } from '../group/reads.ts';
-import { bytesToDecode } from '../state/key-record.ts';
-
+import { contentBytes, type ListEntry, type ReadOperation } from '@skerry/api';
+import { userRange } from '../state/stored.ts';
+import { bytesToDecode } from '../state/values/key-record.ts';
 import type { Turn } from '../turn/turn.ts';
-import { split, viewOf } from '../state/view.ts';
+import { split, viewOf } from '../state/values/view.ts';
+import { mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
 
-/** Values in one page: a page is one message. */
-const pageBytes = 1_024 * 1_024;
-
-/** Records that are looked at before somebody asks for the time: of deleted keys there may be any number, and others may be large. */
+/** A scan checks the turn's time budget after this many records or bytes. */
 const stepRecords = 256;
 const stepBytes = 32 * 1_024;
 
 type ListOperation = Extract<ReadOperation, { kind: 'list' }>;
 
-/** A page that is being read, or waits for it. */
-interface Listing {
+interface Query {
   readonly operation: ListOperation;
-  /** Who asked for the same before it was begun: one reading answers them all. */
+  /** The partitions of a sub-request; null: all. */
+  readonly scope: readonly PartitionId[] | null;
+}
+
+/** A page that is being read or is queued. */
+interface Listing extends Query {
+  /** Identical requests that arrived before the scan began share it. */
   readonly askers: Asking[];
   /** null: not begun. */
   parts: readonly ListPart[] | null;
 }
 
-/**
- * Listings merge the partitions of this node, in key order, page by page. A page for which one turn has no time, since it passes
- * over many deleted keys, goes on in the next ones.
- */
+/** Lists this node's partitions in key order, page by page. A scan that exceeds the turn's time budget continues in the next turns. */
 export class Lists {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #open: Fifo<Listing> = new Fifo();
-  /** Those of them that are not begun, by {@link nameOf}. */
+  /** The listings whose scan has not begun, by {@link nameOf}. */
   readonly #waiting: Map<string, Listing> = new Map();
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
@@ -48,36 +46,16 @@ export class Lists {
     return this.#open.size > 0;
   }
 
-  /** From the local views: committed values with the pending writes held here; or linearizable. */
-  read(operation: ListOperation, timeoutMs: number | null, asking: Asking): void {
-    if (!operation.consistent) return this.#begin(operation, asking);
-    this.#linearize(operation, asking);
+  /** A local listing shows committed values together with this node's pending writes. */
+  read(query: Query, timeoutMs: number | null, asking: Asking): void {
+    if (!query.operation.consistent) return this.#begin(query, asking);
+    const begin = { run: () => this.#begin(query, asking), isOpen: asking.isOpen };
+    whenLinearized(inScope(this.#partitions, query.scope), query.operation.prefix, begin);
     if (timeoutMs === null) return;
-    this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
-      asking.answer({ kind: 'list', entries: [], next: null, timeout: true }),
-    );
+    this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => asking.answer(timedOutList));
   }
 
-  /**
-   * Each partition is read after a linearizable point of its own, and each key as it is when its turn comes; the page as a whole
-   * is not one moment.
-   */
-  #linearize(operation: ListOperation, asking: Asking): void {
-    let left = this.#partitions.length;
-    const { isOpen } = asking;
-    const run = (): void => {
-      left--;
-      if (left === 0) this.#begin(operation, asking);
-    };
-    for (const partition of this.#partitions) {
-      const isMeant = (key: string): boolean => key.startsWith(operation.prefix);
-      const read: WaitingRead = { isOpen, serve: () => partition.heldKeys.whenFree(isMeant, { run, isOpen }) };
-      const held = partition.pending.keysWith(operation.prefix).flatMap((key) => [...partition.pending.ofKey(key)]);
-      partition.gates.wait(held, () => partition.linearize(read), asking.isOpen);
-    }
-  }
-
-  /** Reads those that wait, as many as the turn has time for. */
+  /** Serves as many queued listings as the turn has time for. */
   flush(): void {
     for (let first = this.#open.peek(); first !== undefined; first = this.#open.peek()) {
       if (this.#read(first)) this.#open.shift();
@@ -85,62 +63,77 @@ export class Lists {
     }
   }
 
-  /** It is read at the end of the turn: a thousand may be ready at once. */
-  #begin(operation: ListOperation, asking: Asking): void {
-    const name = nameOf(operation);
+  /** Queues the listing until the end of the turn, because thousands can become ready together. */
+  #begin(query: Query, asking: Asking): void {
+    const name = nameOf(query);
     const same = this.#waiting.get(name);
     if (same !== undefined) {
       same.askers.push(asking);
       return;
     }
-    const listing: Listing = { operation, askers: [asking], parts: null };
+    const listing: Listing = { ...query, askers: [asking], parts: null };
     this.#waiting.set(name, listing);
     this.#open.push(listing);
   }
 
-  /** False: the turn had no time for all of it. */
+  /** Returns false if the turn ran out of time. */
   #read(listing: Listing): boolean {
-    const { operation, askers } = listing;
-    if (listing.parts === null) this.#waiting.delete(nameOf(operation));
+    const { operation, scope, askers } = listing;
+    if (listing.parts === null) this.#waiting.delete(nameOf(listing));
     if (!askers.some((asking) => asking.isOpen())) return true;
-    const parts = (listing.parts ??= this.#partitions.map((partition) => new ListPart(partition, operation)));
+    const parts = (listing.parts ??= inScope(this.#partitions, scope).map((one) => new ListPart(one, operation)));
     for (const part of parts) {
       while (!part.isDone) {
         part.step();
         if (!part.isDone && !this.#turn.hasTime()) return false;
       }
     }
-    const page = pageOf(parts, operation);
+    const page = mergeLists(parts, operation.limit);
     for (const asking of askers) asking.answer(page);
     return true;
   }
 }
 
-function nameOf({ prefix, after, limit, consistent, keysOnly }: ListOperation): string {
-  return JSON.stringify([prefix, after, limit, consistent, keysOnly]);
+/**
+ * Runs a consistent read of some keys, or of all keys under a prefix, once every partition can serve it. Each partition is linearized
+ * separately and each key is read when the scan reaches it, so a page is not a snapshot.
+ */
+export function whenLinearized(
+  partitions: readonly Partition[],
+  keys: readonly string[] | string,
+  { run: read, isOpen }: { readonly run: () => void; readonly isOpen: () => boolean },
+): void {
+  let left = partitions.length;
+  const run = (): void => {
+    if (--left === 0) read();
+  };
+  const isMeant = (key: string): boolean => (typeof keys === 'string' ? key.startsWith(keys) : keys.includes(key));
+  for (const { pending, gates, heldKeys } of partitions) {
+    const held = (typeof keys === 'string' ? pending.keysWith(keys) : keys).flatMap((key) => [...pending.ofKey(key)]);
+    gates.wait(held, () => heldKeys.whenReadable(isMeant, { run, isOpen }), isOpen);
+  }
 }
 
-function pageOf(parts: readonly ListPart[], { limit }: ListOperation): Answer {
-  // Beyond the last key of a part that was cut off, nothing is known: the page ends there.
-  const ends = parts.flatMap(({ endsAt }) => (endsAt === null ? [] : [endsAt])).sort(compareText);
-  const end = ends[0] ?? null;
-  const known = parts.flatMap(({ entries }) => entries).filter(({ key }) => end === null || compareText(key, end) <= 0);
-  known.sort((a, b) => compareText(a.key, b.key));
-  const entries = known.slice(0, limit);
-  const isCut = end !== null || known.length > entries.length;
-  const next = isCut ? (known.length > entries.length ? (entries.at(-1)?.key ?? null) : end) : null;
-  return { kind: 'list', entries, next, timeout: false };
+export function inScope(partitions: readonly Partition[], scope: Query['scope']): readonly Partition[] {
+  return scope === null ? partitions : partitions.filter(({ id }) => scope.includes(id));
 }
 
-/** The entries of one partition for a page: at most `limit`, and as many as fit into a page's bytes, but one. */
-class ListPart {
+function nameOf({ operation: { prefix, after, limit, consistent, keysOnly }, scope }: Query): string {
+  return JSON.stringify([prefix, after, limit, consistent, keysOnly, scope]);
+}
+
+/** One partition's page: at most `limit` entries, and at most one entry beyond {@link pageBytesMax}. */
+class ListPart implements ListPage {
+  readonly kind = 'list';
+  readonly timeout = false;
   readonly entries: ListEntry[] = [];
-  /** The part was cut off after this key; null: it has all. */
-  endsAt: string | null = null;
+  /** The page was truncated after this key; null: it is complete. */
+  next: string | null = null;
   isDone = false;
+  readonly stalenessMs?: number;
   readonly #partition: Partition;
   readonly #operation: ListOperation;
-  /** Keys up to this one were looked at. */
+  /** The last key scanned. */
   #after: string;
   #bytes = 0;
 
@@ -148,18 +141,14 @@ class ListPart {
     this.#partition = partition;
     this.#operation = operation;
     this.#after = operation.after;
+    const stalenessMs = operation.consistent ? undefined : partition.staleness.ms;
+    if (stalenessMs !== undefined) this.stalenessMs = stalenessMs;
   }
 
-  /** Looks at some more. */
+  /** Scans the next records. */
   step(): void {
-    const { prefix } = this.#operation;
     const { state } = this.#partition;
-    const end = prefixEnd(prefix);
-    const isInside = this.#after !== '' && compareText(this.#after, prefix) >= 0;
-    const range = {
-      from: isInside ? `${state.keys.user(this.#after)}\0` : state.keys.user(prefix),
-      to: end === null ? state.keys.userTo : state.keys.user(end),
-    };
+    const range = userRange(state.keys, this.#operation.prefix, this.#after);
     const pending = this.#pendingKeys();
     let at = 0;
     let count = 0;
@@ -184,15 +173,15 @@ class ListPart {
   }
 
   get #isFull(): boolean {
-    return this.entries.length >= this.#operation.limit || this.#bytes >= pageBytes;
+    return this.entries.length >= this.#operation.limit || this.#bytes >= pageBytesMax;
   }
 
   #cutOff(): void {
-    this.endsAt = this.#after;
+    this.next = this.#after;
     this.isDone = true;
   }
 
-  /** Those that are not looked at yet, in order. */
+  /** The keys with pending writes that the scan has not reached, in order. */
   #pendingKeys(): readonly string[] {
     if (this.#operation.consistent) return [];
     const { prefix } = this.#operation;

@@ -24,6 +24,11 @@ export class PrefixTable<T> {
     else this.#lengths.delete(prefix.length);
   }
 
+  /** The items that were added under exactly this text. */
+  at(prefix: string): ReadonlySet<T> | undefined {
+    return this.#byPrefix.size === 0 ? undefined : this.#byPrefix.get(prefix);
+  }
+
   /** Of each prefix that `key` begins with, its items: the same set each time. */
   of(key: string): readonly ReadonlySet<T>[] {
     const found: ReadonlySet<T>[] = [];

@@ -42,12 +42,12 @@ export function refusalOfReads(
  * retry reads anew, after all that was committed when it came.
  */
 export function readAnewIfForgotten(
-  partition: Pick<Partition, 'heldKeys' | 'linearize' | 'state' | 'turn'>,
+  partition: Pick<Partition, 'heldKeys' | 'state' | 'turn'>,
   command: TxnCommand,
   { asker, timeoutMs }: { readonly asker: Asker; readonly timeoutMs: number | null },
 ): void {
   if (!isRead(command)) return;
-  const { tell } = asker;
+  const tell = asker.tell.bind(asker);
   asker.tell = (end) => {
     if (end.kind !== 'error' || end.code !== 'SEQUENCE_ANSWERED') return tell(end);
     let isOpen = true;
@@ -58,11 +58,7 @@ export function readAnewIfForgotten(
     const { turn, heldKeys } = partition;
     const keys = new Set([...command.compares, ...command.then, ...command.otherwise].map(({ key }) => key));
     const run = (): void => finish(transactions.txn.answer(partition.state, command));
-    const isWanted = (): boolean => isOpen;
-    partition.linearize({
-      isOpen: isWanted,
-      serve: () => heldKeys.whenFree((key) => keys.has(key), { run, isOpen: isWanted }),
-    });
+    heldKeys.whenReadable((key) => keys.has(key), { run, isOpen: () => isOpen });
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => finish({ kind: 'timedOut' }));
   };
 }

@@ -1,8 +1,8 @@
 import { contentBytes, type WatchEvent } from '@skerry/api';
 import { compareStamps, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
-import type { Change } from '../state/feed.ts';
-import { split, viewOf } from '../state/view.ts';
+import type { Change } from '../state/values/feed.ts';
+import { split, viewOf } from '../state/values/view.ts';
 
 /** The keys that a watch covers. */
 export interface WatchTarget {

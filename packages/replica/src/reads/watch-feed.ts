@@ -1,5 +1,6 @@
+import { logIndex } from '@skerry/raft';
 import type { Partition } from '../partition.ts';
-import { decodeChanges, resolveChange, type Change } from '../state/feed.ts';
+import { decodeChanges, resolveChange, type Change } from '../state/values/feed.ts';
 import { parentOf } from '../state/slice.ts';
 import { belongsTo, type WatchTarget } from './watch-events.ts';
 
@@ -49,7 +50,7 @@ export function* readFeed(
       if (changes.length === 0) continue;
       const index = Number.parseInt(record.key.slice(-12), 16);
       let data: Uint8Array | null = null;
-      const entry = (): Uint8Array => (data ??= source.entryData(index));
+      const entry = (): Uint8Array => (data ??= source.log.entry(logIndex(index)).data);
       yield { index, changes: changes.map((change) => resolveChange(change, entry)) };
     }
   }

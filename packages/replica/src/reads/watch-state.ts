@@ -1,9 +1,8 @@
 import { compareText } from '@skerry/base';
 import type { WatchEvent } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import type { AppliedChange } from '../state/feed.ts';
-import { decodeKeyRecord } from '../state/key-record.ts';
-import { prefixEnd } from '../store/keys.ts';
+import { userRange } from '../state/stored.ts';
+import type { AppliedChange } from '../state/values/feed.ts';
 import type { CursorPositions } from './cursors.ts';
 import { belongsTo, eventBytes, eventOf, eventOverheadBytes, type WatchTarget } from './watch-events.ts';
 
@@ -117,14 +116,12 @@ export class WatchState {
       return;
     }
     if (this.#after !== null) {
-      const end = prefixEnd(watched);
-      const from = this.#after === '' ? state.keys.user(watched) : `${state.keys.user(this.#after)}\0`;
-      for (const record of state.keyRecords({ from, to: end === null ? state.keys.userTo : state.keys.user(end) })) {
+      for (const record of state.shownRecords(userRange(state.keys, watched, this.#after))) {
         const key = record.key.slice(state.keys.userFrom.length);
         if (!belongsTo(partition, key)) continue;
         yield (
           this.#overwritten.get(key) ?? {
-            event: eventOf(key, decodeKeyRecord(record.value).value),
+            event: eventOf(key, record.decode()),
             bytes: record.key.length + record.value.length,
           }
         );
@@ -133,7 +130,7 @@ export class WatchState {
       }
       this.#after = null;
     }
-    // These keys have no record any more.
+    // These keys were deleted meanwhile, and the scan did not pass their records.
     for (const [key, value] of this.#overwritten) {
       yield value;
       this.#release(key);

@@ -6,7 +6,8 @@ import type { AppliedBatch } from '../state/state-machine.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
-import { formatCursor, parseCursor, type CursorPositions } from './cursors.ts';
+import { formatCursor, isFromOtherEpoch, parseCursor, withEpoch, type CursorPositions } from './cursors.ts';
+import { LeaderContact } from './leader-contact.ts';
 import { PrefixTable } from './prefix-table.ts';
 import {
   belongsTo,
@@ -19,7 +20,7 @@ import {
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, OverwrittenValues, WatchState, type PageRoom } from './watch-state.ts';
 
-/** What one log entry changed of a key or under a prefix: all who watch that share it, and there may be thousands. */
+/** One log entry's changes to a key or prefix. All of its watchers share this object, and there can be thousands. */
 interface News {
   readonly events: PendingEvent[];
   bytes: number;
@@ -27,35 +28,37 @@ interface News {
 
 interface Watcher extends WatchTarget {
   readonly handle: RequestHandle;
-  /** It hears of these partitions alone; null: of all. */
+  /** The partitions that it covers as a source of a `JoinedWatch`; null: all, for a client. */
   readonly scope: ReadonlySet<PartitionId> | null;
   /** By partition: changes of entries up to here were sent, or are in `news`. */
   positions: CursorPositions;
   news: News[];
   newsBytes: number;
   /** The feed has changes after `positions` that are not in `news`; new ones join them there. */
-  behind: boolean;
+  isReplaying: boolean;
   /** Its cursor has positions in the halves of a split that this node has yet to apply. One index cannot stand for both, so it waits. */
   awaitsSplit: boolean;
   /** The state that is being sent; null: it follows the changes. */
   state: WatchState | null;
 }
 
-/** What a watcher is told whose state was told in part, and has to be told anew. */
+/** Ends a watch that has sent a part of a state and would have to start over. */
 export const stateBroken: Answer = errorAnswer(
   'NO_LEADER',
   'the state that the watch was sending is no longer available: start the watch again',
 );
 
-type WatchOperation = Extract<ControlOperation, { kind: 'watch' }>;
+export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }>;
 
 /** A page of the current state, or of the changes that a watcher missed. */
 const pageEventsMax = 500;
 const pageBytesMax = 256 * 1_024;
-/** More than one turn brings. Who has not been told so much yet, as the turns have no time, gets it page by page from the feed. */
+/** More than one turn produces. A watcher with a larger backlog is served from the feed instead. */
 const newsBytesMax = 8 * 1_024 * 1_024;
 /** An idle watch that serves another node reports its position after so many entries, while the feed can still resume it from there. */
 const progressEveryEntries = 1_000;
+
+const contactCheckEveryMs = 250;
 
 const stateTooSlow: Answer = errorAnswer(
   'OVERLOADED',
@@ -63,30 +66,36 @@ const stateTooSlow: Answer = errorAnswer(
 );
 
 /**
- * Watches of committed values. A cursor is the applied index per partition, so any node of the region can go on from
- * it, with every change since. A watcher whose cursor lies before the feed gets the current state, marked `reset`, and
- * then the changes.
+ * Watches of the committed values of this node's partitions. A cursor holds the applied index of each partition, so any node of the region
+ * can resume it. If the feed no longer has the changes since, the watcher gets the current state, marked `reset`.
  */
 export class Watches {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #byHandle: Map<RequestHandle, Watcher> = new Map();
-  readonly #byKey: Map<string, Set<Watcher>> = new Map();
+  readonly #byKey: PrefixTable<Watcher> = new PrefixTable();
   readonly #byPrefix: PrefixTable<Watcher> = new PrefixTable();
   readonly #due: Set<Watcher> = new Set();
   readonly #sendingState: Set<Watcher> = new Set();
   readonly #overwritten: OverwrittenValues = new OverwrittenValues();
+  readonly #contact: LeaderContact = new LeaderContact((partition) => {
+    for (const watcher of this.#byHandle.values()) if (isSource(watcher, partition)) this.#report(watcher);
+  });
+  #contactCheckedMs = 0;
+  /** The epoch in which the open watches got their positions. */
+  #epoch: number;
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
     this.#turn = turn;
     this.#partitions = partitions;
+    this.#epoch = turn.epoch.value;
   }
 
   get count(): number {
     return this.#byHandle.size;
   }
 
-  /** False: the cursor is not one of this store. */
+  /** Returns false if the cursor is invalid. */
   start(
     handle: RequestHandle,
     { key, prefix, cursor }: { key: string; prefix: boolean; cursor: string | null },
@@ -103,20 +112,15 @@ export class Watches {
       positions,
       news: [],
       newsBytes: 0,
-      behind: true,
+      isReplaying: true,
       awaitsSplit: false,
       state: null,
     };
-    if (cursor === '') this.#beginReset(watcher);
+    if (cursor === '' || (scope === null && isFromOtherEpoch(cursor, this.#turn))) this.#beginReset(watcher);
     else if (cursor !== null) this.#verifyCursor(watcher);
     this.#byHandle.set(handle, watcher);
-    if (prefix) this.#byPrefix.add(key, watcher);
-    else {
-      const watchers = this.#byKey.get(key) ?? new Set();
-      watchers.add(watcher);
-      this.#byKey.set(key, watchers);
-    }
-    // Even without events: the first answer tells the cursor.
+    (prefix ? this.#byPrefix : this.#byKey).add(key, watcher);
+    // The first page carries the cursor, so it is sent even without events.
     this.#due.add(watcher);
     return true;
   }
@@ -149,19 +153,17 @@ export class Watches {
     }
   }
 
-  /**
-   * Ends the watches that hear of this partition, which is here no more; null: all, as one has split. Each can go on from where it was.
-   */
+  /** Ends the watches of a partition that has left this node, or all after a split (null). Returns operations that resume them. */
   takeOf(partition: PartitionId | null): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
-    const { options, slices } = this.#turn;
+    const { slices } = this.#turn;
     return [...this.#byHandle.values()].flatMap((watcher) => {
-      const { handle, key, prefix, state, positions, scope } = watcher;
+      const { handle, key, prefix, scope } = watcher;
       if (partition !== null && (scope?.has(partition) === false || (!prefix && slices.partitionOf(key) !== partition)))
         return [];
       if (this.#endBroken(watcher)) return [];
       this.stop(handle);
-      // What is in `news` was not sent, and stands in the feed.
-      const cursor = state === null ? formatCursor(options.region, positions, slices) : '';
+      // The feed still has the changes in `news`.
+      const cursor = this.#cursorOf(watcher);
       return [{ handle, operation: { kind: 'watch' as const, key, prefix, cursor } }];
     });
   }
@@ -169,8 +171,8 @@ export class Watches {
   /** Before watches are restarted for a split or a move: brings their positions up to date, so that the feed can resume them. */
   tellAll(): void {
     for (const watcher of this.#byHandle.values()) {
-      if (watcher.state !== null || watcher.behind) continue;
-      // The node that joins several watches into one knows of each no more than it was told.
+      if (watcher.state !== null || watcher.isReplaying) continue;
+      // A `JoinedWatch` knows only the positions that it was sent.
       if (watcher.news.length > 0 || watcher.scope !== null) this.#sendNews(watcher);
       else this.#passApplied(watcher);
     }
@@ -183,10 +185,19 @@ export class Watches {
     this.#due.delete(watcher);
     this.#sendingState.delete(watcher);
     watcher.state?.close();
-    if (watcher.prefix) return this.#byPrefix.delete(watcher.key, watcher);
-    const watchers = this.#byKey.get(watcher.key);
-    watchers?.delete(watcher);
-    if (watchers?.size === 0) this.#byKey.delete(watcher.key);
+    (watcher.prefix ? this.#byPrefix : this.#byKey).delete(watcher.key, watcher);
+  }
+
+  tick(): void {
+    const { monoMs } = this.#turn.now;
+    if (monoMs - this.#contactCheckedMs < contactCheckEveryMs) return;
+    this.#contactCheckedMs = monoMs;
+    for (const partition of this.#partitions) this.#contact.check(partition);
+  }
+
+  /** Sends a page even without events. A watcher that waits for {@link ready} gets its next page anyway. */
+  #report(watcher: Watcher): void {
+    if (watcher.state === null && !watcher.isReplaying) this.#due.add(watcher);
   }
 
   applied(partition: Partition, batch: AppliedBatch): void {
@@ -207,9 +218,7 @@ export class Watches {
       for (const watcher of watchers) this.#offer(watcher, news, { partition: partition.id, index: batch.index });
     if (this.#sendingState.size > 0) this.#retainOverwritten(partition, batch);
     if (batch.index % progressEveryEntries !== 0) return;
-    for (const watcher of this.#byHandle.values())
-      if (watcher.scope?.has(partition.id) === true && watcher.state === null && !watcher.behind)
-        this.#due.add(watcher);
+    for (const watcher of this.#byHandle.values()) if (watcher.scope?.has(partition.id) === true) this.#report(watcher);
   }
 
   #retainOverwritten(partition: Partition, { changes }: AppliedBatch): void {
@@ -229,7 +238,7 @@ export class Watches {
   }
 
   #watching(key: string): readonly ReadonlySet<Watcher>[] {
-    const ofKey = this.#byKey.size === 0 ? undefined : this.#byKey.get(key);
+    const ofKey = this.#byKey.at(key);
     const ofPrefixes = this.#byPrefix.of(key);
     return ofKey === undefined ? ofPrefixes : [ofKey, ...ofPrefixes];
   }
@@ -238,15 +247,15 @@ export class Watches {
   installed(partition: Partition): void {
     for (const watcher of this.#byHandle.values()) {
       if (!isSource(watcher, partition) || watcher.state?.isReading(partition) === false) continue;
-      // One with a cursor of a node that is ahead may have seen all of it.
+      // A cursor from a node that is ahead can already cover the snapshot.
       if (watcher.state === null && (watcher.positions[partition.id] as number) >= partition.state.applied) continue;
       if (!this.#endBroken(watcher)) this.#beginReset(watcher);
     }
   }
 
   /**
-   * Who was told a part of the state would take the next one for its rest, and keep for ever what was deleted in between. So the watch ends,
-   * and its owner asks anew. False: nothing of a state was told.
+   * A client that has a part of a state would take the next state for its rest, and keep the keys that were deleted in between. So the
+   * watch ends, and the client starts it again. Returns false if no part of a state was sent.
    */
   #endBroken({ handle, state }: Watcher): boolean {
     if (state?.isBegun !== true) return false;
@@ -255,24 +264,29 @@ export class Watches {
     return true;
   }
 
-  /** The page before was taken by the watcher's connection: the next one may follow. */
+  /** The watcher's connection has room for the next page. */
   ready(handle: RequestHandle): void {
     const watcher = this.#byHandle.get(handle);
-    if (watcher !== undefined && (watcher.state !== null || watcher.behind)) this.#due.add(watcher);
+    if (watcher !== undefined && (watcher.state !== null || watcher.isReplaying)) this.#due.add(watcher);
   }
 
-  /** Some have something to hear for which the last turn had no time. */
+  /** The last turn had no time for some watchers. */
   get isBehind(): boolean {
     return this.#due.size > 0;
   }
 
-  /** Answers watchers that have something to hear, as many as the turn has time for, those that wait longest first. */
+  /** Sends pages while the turn has time, to the longest-waiting watchers first. */
   flush(): void {
+    if (this.#epoch !== this.#turn.epoch.value) {
+      this.#epoch = this.#turn.epoch.value;
+      // A node can learn of a recovery after it has accepted cursors from before it.
+      for (const watcher of this.#byHandle.values()) if (watcher.state === null) this.#beginReset(watcher);
+    }
     for (const watcher of [...this.#due]) {
       this.#due.delete(watcher);
       if (watcher.awaitsSplit) continue;
       if (watcher.state !== null) this.#sendState(watcher, watcher.state);
-      else if (watcher.behind) this.#sendMissed(watcher);
+      else if (watcher.isReplaying) this.#sendMissed(watcher);
       else this.#sendNews(watcher);
       if (!this.#turn.hasTime()) return;
     }
@@ -280,13 +294,14 @@ export class Watches {
 
   #offer(watcher: Watcher, news: News, at: { readonly partition: PartitionId; readonly index: number }): void {
     if (watcher.scope?.has(at.partition) === false) return;
-    if (watcher.state !== null || watcher.behind || at.index <= (watcher.positions[at.partition] as number)) return;
+    if (watcher.state !== null || watcher.isReplaying || at.index <= (watcher.positions[at.partition] as number))
+      return;
     this.#due.add(watcher);
     watcher.news.push(news);
     watcher.newsBytes += news.bytes;
     if (watcher.newsBytes <= newsBytesMax) return;
     forgetNews(watcher);
-    watcher.behind = true;
+    watcher.isReplaying = true;
   }
 
   #sendNews(watcher: Watcher): void {
@@ -297,27 +312,31 @@ export class Watches {
 
   #send(watcher: Watcher, events: readonly WatchEvent[], reset?: 'more' | 'last'): void {
     forgetNews(watcher);
-    if (reset === undefined && !watcher.behind) this.#passApplied(watcher);
+    if (reset === undefined && !watcher.isReplaying) this.#passApplied(watcher);
     const answer: WatchPage = {
       kind: 'watch',
       events,
-      cursor:
-        watcher.state === null ? formatCursor(this.#turn.options.region, watcher.positions, this.#turn.slices) : '',
+      cursor: this.#cursorOf(watcher),
+      ...(this.#partitions.some((one) => this.#contact.isBehind(one) && isSource(watcher, one))
+        ? { behind: true }
+        : {}),
       ...(reset === undefined ? {} : { reset }),
-      ...(watcher.behind && reset === undefined ? { more: true as const } : {}),
+      ...(watcher.isReplaying && reset === undefined ? { more: true as const } : {}),
     };
     this.#turn.answer(watcher.handle, answer);
   }
 
-  #passApplied(watcher: Watcher): void {
-    const { positions } = watcher;
-    for (const { id, state } of this.#partitionsOf(watcher))
-      positions[id] = Math.max(positions[id] as number, state.applied);
+  /** Empty within a state, which cannot be resumed. */
+  #cursorOf({ state, positions, scope }: Watcher): string {
+    if (state !== null) return '';
+    const cursor = formatCursor(this.#turn.options.region, positions, this.#turn.slices);
+    return scope === null ? withEpoch(cursor, this.#turn) : cursor;
   }
 
-  #partitionsOf(watcher: Watcher): readonly Partition[] {
-    const isAll = watcher.scope === null && !this.#turn.slices.isSplit;
-    return isAll ? this.#partitions : this.#partitions.filter((one) => isMeant(watcher, one));
+  #passApplied(watcher: Watcher): void {
+    const { positions } = watcher;
+    for (const one of this.#partitions)
+      if (isMeant(watcher, one)) positions[one.id] = Math.max(positions[one.id] as number, one.state.applied);
   }
 
   #sourcesOf(watcher: Watcher): readonly Partition[] {
@@ -330,9 +349,14 @@ export class Watches {
 
   #beginReset(watcher: Watcher): WatchState {
     forgetNews(watcher);
-    watcher.behind = false;
+    watcher.isReplaying = false;
     watcher.awaitsSplit = false;
-    watcher.state = new WatchState(watcher, this.#partitionsOf(watcher), this.#overwritten);
+    watcher.state?.close();
+    watcher.state = new WatchState(
+      watcher,
+      this.#partitions.filter((one) => isMeant(watcher, one)),
+      this.#overwritten,
+    );
     this.#sendingState.add(watcher);
     this.#due.add(watcher);
     return watcher.state;
@@ -350,9 +374,11 @@ export class Watches {
     this.#sendingState.delete(watcher);
     watcher.state = null;
     watcher.positions = state.positions;
-    watcher.behind = this.#sourcesOf(watcher).some(({ id, state: { applied } }) => state.positions[id] !== applied);
+    watcher.isReplaying = this.#sourcesOf(watcher).some(
+      ({ id, state: { applied } }) => state.positions[id] !== applied,
+    );
     this.#send(watcher, events, 'last');
-    if (watcher.behind) this.#due.add(watcher);
+    if (watcher.isReplaying) this.#due.add(watcher);
   }
 
   /** The next page of what the watcher missed, each change in order; the one after it waits for {@link ready}. */
@@ -374,7 +400,7 @@ export class Watches {
       }
       watcher.positions[partition.id] = Math.max(position, partition.state.applied);
     }
-    watcher.behind = false;
+    watcher.isReplaying = false;
     this.#send(watcher, batch.events);
   }
 }

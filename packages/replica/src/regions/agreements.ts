@@ -41,6 +41,11 @@ export class Agreements {
     return turn.regionKnows(name) && [...this.#others(), ...expected].every(isTold);
   }
 
+  /** True if all nodes of that region support the feature, by its latest announcement. */
+  regionHas(region: RegionId, name: string): boolean {
+    return (this.#told.get(region) ?? 0) > features.indexOf(name);
+  }
+
   goesByNames(region: RegionId): boolean {
     return this.#byNames.has(region);
   }

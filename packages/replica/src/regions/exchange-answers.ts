@@ -1,8 +1,10 @@
-import { ByteWriter, type RegionId } from '@skerry/base';
-import { encodeValue, isTombstone, valueDigest, type Digest } from '@skerry/crdt';
+import type { RegionId } from '@skerry/base';
+import { isTombstone, valueDigest, type Digest } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
-import { bucketOf } from '../state/digests.ts';
-import { bytesToDecode, decodeKeyRecord } from '../state/key-record.ts';
+import { encoded, keyValue } from '../state/record.ts';
+import { userRange } from '../state/stored.ts';
+import { bucketOf } from '../state/values/digests.ts';
+import { bytesToDecode, decodeKeyRecord } from '../state/values/key-record.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/pace.ts';
 
@@ -82,9 +84,7 @@ export class ExchangeAnswers {
     let bytes = 0;
     for (const key of message.keys) {
       const record = state.read(key);
-      const writer = new ByteWriter(256);
-      if (record !== null) encodeValue(writer, record.value);
-      const value = record === null ? null : writer.finish();
+      const value = record === null ? null : encoded(keyValue, record.value, 256);
       values.push({ key, value });
       bytes += key.length + (value?.length ?? 0);
       if (bytes > pace.answerBytes) break;
@@ -104,8 +104,7 @@ function readKeys(
   const found: { key: string; digest: Digest }[] = [];
   let scanned = 0;
   let bytes = 0;
-  const from = after === '' ? keys.userFrom : `${keys.user(after)}\0`;
-  for (const { key: storageKey, value } of partition.state.keyRecords({ from, to: keys.userTo })) {
+  for (const { key: storageKey, value } of partition.state.keyRecords(userRange(keys, '', after))) {
     const key = storageKey.slice(keys.userFrom.length);
     const record = decodeKeyRecord(value);
     if (buckets.has(bucketOf(key)) || isTombstone(record.value))

@@ -1,14 +1,14 @@
 import { compareText, type RegionId, type ReplicaId } from '@skerry/base';
 import { stampZero, valueDigest, type Digest } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
-import { bucketOf } from '../state/digests.ts';
+import { bucketOf } from '../state/values/digests.ts';
 import { commandBytes } from '../state/command.ts';
-import { takenPositions, type OriginPosition } from '../state/region-log.ts';
+import { takenPositions, type OriginPosition } from '../state/regions/region-log.ts';
 import type { LinkMessage } from './link-message.ts';
 import { isSwitchDue } from './merge-rule.ts';
 import { goesByNames } from '../state/features.ts';
-import type { Positions } from '../state/region-record.ts';
-import type { Intake } from './intake.ts';
+import type { Positions } from '../state/regions/region-record.ts';
+import type { LogReceiver } from './log-receiver.ts';
 
 /** Values in one command, which may all have to be decoded: some ten milliseconds of work. */
 const commandBytesMax = 128 * 1_024;
@@ -49,7 +49,7 @@ interface Running {
 
 interface ExchangeParts {
   readonly send: (to: RegionId, message: LinkMessage) => void;
-  readonly intake: Intake;
+  readonly logReceiver: LogReceiver;
   readonly onAdopted: () => void;
 }
 
@@ -66,15 +66,13 @@ export class Exchange {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #onAdopted: () => void;
-  readonly #intake: Intake;
+  readonly #logReceiver: LogReceiver;
   #running: Running | null = null;
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
-  #done = 0;
-  #merged = 0;
 
-  constructor(partition: PartitionCore, { send, intake, onAdopted }: ExchangeParts) {
-    this.#intake = intake;
+  constructor(partition: PartitionCore, { send, logReceiver, onAdopted }: ExchangeParts) {
+    this.#logReceiver = logReceiver;
     this.#partition = partition;
     this.#send = send;
     this.#onAdopted = onAdopted;
@@ -82,14 +80,6 @@ export class Exchange {
 
   get isRunning(): boolean {
     return this.#running !== null;
-  }
-
-  get doneCount(): number {
-    return this.#done;
-  }
-
-  get mergedCount(): number {
-    return this.#merged;
   }
 
   /** Nothing happens if one is under way, or what the last one merged may not have been applied yet. */
@@ -122,7 +112,7 @@ export class Exchange {
 
   clear(): void {
     this.#running = null;
-    this.#intake.holdBack(null);
+    this.#logReceiver.holdBack(null);
   }
 
   regionGone(region: RegionId): void {
@@ -172,23 +162,28 @@ export class Exchange {
     else this.#send(running.with, { kind: 'keysAsk', exchange, after: running.after, buckets: running.buckets ?? [] });
   }
 
-  /** Answers to an exchange of an earlier leader, or of this one before a restart, must not be taken for this one's. */
+  /**
+   * A late response to an earlier exchange must not match this one. Terms separate the leaders of one log, but they repeat after a region
+   * is rebuilt (which changes its log) or restored (which happens at another time).
+   */
   #nextNumber(): number {
-    return this.#partition.currentTerm * 1_000_000 + (++this.#count % 1_000_000);
+    const { state, currentTerm, turn } = this.#partition;
+    const offset = state.header.origin + Math.max(0, Math.floor(turn.clocks.wallMs()));
+    return offset + currentTerm * 1_000_000 + (++this.#count % 1_000_000);
   }
 
   #onDigests(running: Running, message: Digests): void {
     if (running.digests !== null) return;
     // The sums are a view of a frame.
     running.digests = { ...message, sums: message.sums.slice() };
-    if (running.isJoin) this.#intake.holdBack(positionMap(message.positions));
+    if (running.isJoin) this.#logReceiver.holdBack(positionMap(message.positions));
     this.#moved(running);
     this.#compare(running, running.digests);
   }
 
   #compare(running: Running, { sums }: Digests): void {
     const { state, currentTerm } = this.#partition;
-    if (running.isJoin && (!this.#intake.isAtRest || state.header.term !== currentTerm)) return;
+    if (running.isJoin && (!this.#logReceiver.isAtRest || state.header.term !== currentTerm)) return;
     running.buckets = state.values.digests.differing(sums);
     if (running.buckets === null) this.clear();
     else this.#goOn(running);
@@ -285,9 +280,9 @@ export class Exchange {
       out: [],
     });
     if (!this.#partition.proposals.add(adopt, null)) return;
-    this.#done++;
+    this.#partition.linkCounters.exchanges++;
     this.#finishedMs = this.#partition.turn.now.monoMs;
-    this.#merged += running.merged;
+    this.#partition.linkCounters.exchangedValues += running.merged;
     this.#onAdopted();
   }
 

@@ -8,8 +8,8 @@ interface Told {
   readonly heartbeat: Heartbeat;
   readonly positions: ReadonlyMap<ReplicaId, number>;
   readonly atMs: number;
-  /** The other wall clock against this one, as of the fastest of the last messages; late messages only lower it. */
-  readonly clockOffsetMs: number;
+  /** The positions in the first heartbeat of the region's current log. Under load, the latest positions may never be reached. */
+  readonly firstPositions: ReadonlyMap<ReplicaId, number>;
 }
 
 /** A region that has not told anything for this long is not asked for anything. */
@@ -25,13 +25,12 @@ export class Heard {
   heartbeat(from: RegionId, heartbeat: Heartbeat, now: Now): void {
     this.#nowMs = now.monoMs;
     const known = this.#byRegion.get(from);
-    const offset = heartbeat.wallMs - now.wallMs;
-    const isKnown = known !== undefined && now.monoMs - known.atMs < freshMs;
+    const positions = new Map(heartbeat.positions.map(({ origin, applied }) => [origin, applied] as const));
     this.#byRegion.set(from, {
       heartbeat,
-      positions: new Map(heartbeat.positions.map(({ origin, applied }) => [origin, applied] as const)),
+      positions,
       atMs: now.monoMs,
-      clockOffsetMs: isKnown ? Math.max(offset, known.clockOffsetMs - 1) : offset,
+      firstPositions: known?.heartbeat.origin === heartbeat.origin ? known.firstPositions : positions,
     });
     for (const { origin, applied } of heartbeat.positions) {
       const marks = this.#behind.get(origin) ?? [];

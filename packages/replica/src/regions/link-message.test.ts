@@ -1,8 +1,8 @@
 import { DecodeError, nodeId, partitionId, regionId, replicaId, utf8Encode, type RegionId } from '@skerry/base';
 import { CausalContext, type Stamp } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
-import type { OriginPosition } from '../state/region-log.ts';
-import { TakenAway } from '../state/taken-away.ts';
+import type { OriginPosition } from '../state/regions/region-log.ts';
+import { TakenAway } from '../state/values/taken-away.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
 
 const [r2, r3] = [regionId('r2'), regionId('r3')];
@@ -20,9 +20,27 @@ const takenAway = TakenAway.empty();
 takenAway.note('set', { type: 'set', action: 'remove', observed: [...(context(5, 9).dots(2) ?? [])] }, context());
 const entries = [utf8Encode('one'), utf8Encode('')];
 const exchange = 7_000_003;
+const ofRound = { node: nodeId('n1'), round: 17, purpose: 'write', version: 3 } as const;
+const logPosition = { origin: replicaId(11), region: r2, applied: 5, received: 6 };
 
 /** One of each kind, none of which has two fields of one type with the same value. */
 const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { kind: K }> } = {
+  voters: {
+    kind: 'voters',
+    record: {
+      origin: replicaId(11),
+      incarnation: replicaId(12),
+      set: { version: 3, voters: [{ region: r2, incarnation: replicaId(13), since: 2, isRebuilt: true }] },
+      caughtUp: 2,
+      aged: 1,
+      promised: 5,
+      accepted: { ballot: 4, voters: [] },
+    },
+  },
+  clockAsk: { kind: 'clockAsk', asker: replicaId(11), sentMs: 5 },
+  clock: { kind: 'clock', asker: replicaId(11), sentMs: 5, wallMs: 1_000 },
+  positionsAsk: { kind: 'positionsAsk', ...ofRound, after: [logPosition] },
+  positions: { kind: 'positions', ...ofRound, counts: true, positions: [logPosition] },
   heartbeat: {
     kind: 'heartbeat',
     origin: replicaId(11),

@@ -4,6 +4,7 @@ import {
   DecodeError,
   plainBytes,
   partitionId,
+  type NodeId,
   type PartitionId,
   type RegionId,
   type ReplicaId,
@@ -17,6 +18,8 @@ import {
   context,
   count,
   list,
+  node,
+  oneOf,
   optional,
   record,
   region,
@@ -27,9 +30,10 @@ import {
   wide,
   type Field,
 } from '../state/record.ts';
-import { positionListLayout, type OriginPosition } from '../state/region-log.ts';
-import { nodesLayout, outLayout } from '../state/region-record.ts';
-import { takenAwayLayout, type TakenAway } from '../state/taken-away.ts';
+import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
+import { nodesLayout, outLayout } from '../state/regions/region-record.ts';
+import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
+import { takenAwayLayout, type TakenAway } from '../state/values/taken-away.ts';
 
 /** A region as another one tells of it. */
 export interface RegionNews {
@@ -39,11 +43,40 @@ export interface RegionNews {
   readonly changedAt: Stamp;
 }
 
+/** A position in a region log. Entries between `applied` and `received` may be held back for the rest of a transaction. */
+export interface LogPosition {
+  readonly origin: ReplicaId;
+  readonly region: RegionId;
+  readonly applied: number;
+  readonly received: number;
+}
+
+/** `write` and `transaction` wait for this region's own log, and `everything` waits for all logs that this region has applied. */
+const roundPurposes = ['read', 'write', 'transaction', 'everything'] as const;
+export type RoundPurpose = (typeof roundPurposes)[number];
+
+interface OfRound {
+  /** The node whose calls wait, and the number that it gave to the request. */
+  readonly node: NodeId;
+  readonly round: number;
+  readonly purpose: RoundPurpose;
+  /** The version of the sender's voter set. */
+  readonly version: number;
+}
+
+/** The messages of `voters/`. They are sent only to regions that announce `votersFeature`. */
+export type VoterMessage =
+  | { readonly kind: 'voters'; readonly record: VoterRecord }
+  /** Requests a report as soon as the partition has reached `after`. */
+  | (OfRound & { readonly kind: 'positionsAsk'; readonly after: readonly LogPosition[] })
+  | (OfRound & { readonly kind: 'positions'; readonly counts: boolean; readonly positions: readonly LogPosition[] });
+
 /**
  * Messages between the leaders of one partition in two regions (docs/internals/replication.md). They may be lost, repeated,
  * reordered and late.
  */
 export type LinkMessage =
+  | VoterMessage
   | {
       readonly kind: 'heartbeat';
       /** The sender's own log; its length is its position in `positions`. */
@@ -71,6 +104,9 @@ export type LinkMessage =
   | { readonly kind: 'back'; readonly evictedAt: Stamp }
   /** The receiver told of this log, and is known to have begun another one since. */
   | { readonly kind: 'ended'; readonly origin: ReplicaId }
+  /** Only for regions that announce `regionStatusFeature`. `sentMs` is a reading of the asking node's monotonic clock. */
+  | { readonly kind: 'clockAsk'; readonly asker: ReplicaId; readonly sentMs: number }
+  | { readonly kind: 'clock'; readonly asker: ReplicaId; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'digestsAsk'; readonly exchange: number }
   | {
       readonly kind: 'digests';
@@ -109,6 +145,9 @@ const digest: Field<Digest> = {
 };
 const exchange = count;
 const next = optional(text);
+const ofRound = { node, round: count, purpose: oneOf('purpose of a round', roundPurposes), version: count };
+const logPositions = list(record<LogPosition>({ origin: replica, region, applied: count, received: count }));
+const voterCodes = { first: 16, last: 18 } as const;
 
 /** A field that only 0.1 acted on. The decoder of 0.2 still expects its bytes, so it is written as a constant and skipped when read. */
 function reserved<T>(field: Field<T>, constant: T): Field<void> {
@@ -188,6 +227,11 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   ],
   back: [14, { evictedAt: stamp }],
   ended: [15, { origin: replica }],
+  clockAsk: [24, { asker: replica, sentMs: count }],
+  clock: [25, { asker: replica, sentMs: count, wallMs: wide }],
+  voters: [voterCodes.first, { record: voterRecordLayout }],
+  positionsAsk: [17, { ...ofRound, after: logPositions }],
+  positions: [voterCodes.last, { ...ofRound, counts: bool, positions: logPositions }],
 });
 
 const version = 5;
@@ -202,6 +246,12 @@ export function encodeLinkFrame(partition: PartitionId, message: LinkMessage): U
 export function partitionOfFrame(frame: Uint8Array): PartitionId | null {
   if (frame.length < 4 || frame[0] !== version) return null;
   return partitionId((frame[1] as number) * 256 + (frame[2] as number));
+}
+
+/** True if the frame claims to hold a {@link VoterMessage}. */
+export function isVoterFrame(frame: Uint8Array): boolean {
+  const code = frame[3] ?? 0;
+  return frame[0] === version && code >= voterCodes.first && code <= voterCodes.last;
 }
 
 /** Throws DecodeError for anything that {@link encodeLinkFrame} does not make. Bytes are views into `frame`. */

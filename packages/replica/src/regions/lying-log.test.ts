@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { LogBatch } from '../ports/link.ts';
-import { encodeEntryList } from '../state/region-entry.ts';
+import { encodeEntryList } from '../state/regions/region-entry.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 import { get, set, valueOf } from '../testing/world.ts';
 

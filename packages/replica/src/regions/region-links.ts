@@ -2,48 +2,47 @@ import { DecodeError, type RegionId, type ReplicaId } from '@skerry/base';
 import { compareStamps, stampZero, type Stamp } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import type { LogBatch } from '../ports/link.ts';
-import type { RegionDirectoryEntry } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
 import type { Command } from '../state/command.ts';
-import { encodeEntryList } from '../state/region-entry.ts';
-import { takenPositions } from '../state/region-log.ts';
-import type { RegionRecord, RegionReport } from '../state/region-record.ts';
+import { encodeEntryList } from '../state/regions/region-entry.ts';
+import { takenPositions } from '../state/regions/region-log.ts';
+import type { RegionRecord, RegionReport } from '../state/regions/region-record.ts';
 import { Agreements } from './agreements.ts';
 import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
 import { Exchange } from './exchange.ts';
 import { featuresLog } from '../state/features.ts';
 import { Heard } from './heard.ts';
-import { Intake } from './intake.ts';
+import { LogReceiver } from './log-receiver.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
 import { isSwitchDue, startsOnCausalMerge } from './merge-rule.ts';
-import { Outlets } from './outlets.ts';
+import { LostLogs } from './lost-logs.ts';
+import { Outbound } from './outbound.ts';
+import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
 
 const retainEveryMs = 500;
 const reconcileEveryMs = 200;
+/** Longer than the interval at which a waiting call repeats its request. */
+const hurryMs = 500;
 /** Regions from the configuration, before any operator's word. */
 const configuredAt: Stamp = { ...stampZero, counter: 1 };
 /** Entries of the own log given to the link and not acknowledged by it. */
 const publishAheadMax = 8_192;
 const publishBytes = 256 * 1_024;
 
-/** What partition 0 says of the regions: the others follow it. */
-export type Directory = () => ReadonlyMap<RegionId, RegionRecord>;
-
 /** One partition's dealings with its counterparts in the other regions. The leader acts; the others only listen. */
 export class RegionLinks {
   readonly heard: Heard = new Heard();
-  readonly intake: Intake;
+  readonly logReceiver: LogReceiver;
   readonly exchange: Exchange;
   readonly agreements: Agreements;
+  readonly outbound: Outbound;
   readonly #partition: PartitionCore;
   readonly #answers: ExchangeAnswers;
-  readonly #outlets: Outlets;
+  readonly #logSender: LogSender;
   readonly #returns: Returns;
-  /** What this node's region says of its nodes; partition 0 only. */
-  #nodes: RegionDirectoryEntry['nodes'] = [];
-  #directory: Directory = () => new Map();
+  readonly #lostLogs: LostLogs;
   /** Reports that wait until this region has applied all that the other one had written, oldest first, at most two. */
   readonly #reports: Map<RegionId, RegionReport[]> = new Map();
   /** How often in a row a region's digest differed at the same positions. */
@@ -54,80 +53,64 @@ export class RegionLinks {
   #published = 0;
   #publishedMs = 0;
   #heartbeatMs = Number.NEGATIVE_INFINITY;
+  #hurryUntilMs = Number.NEGATIVE_INFINITY;
   #retainedMs = 0;
   #reconciledMs = 0;
-  #mismatches = 0;
-  #malformed = 0;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
-    this.intake = new Intake(partition, this.heard, send);
+    this.logReceiver = new LogReceiver(partition, this.heard, send);
     this.exchange = new Exchange(partition, {
       send,
-      intake: this.intake,
+      logReceiver: this.logReceiver,
       onAdopted: () => this.#differing.clear(),
     });
     this.#answers = new ExchangeAnswers(partition, send);
-    this.#outlets = new Outlets(partition, send);
+    this.#logSender = new LogSender(partition, send);
     this.agreements = new Agreements(partition, send);
+    this.outbound = new Outbound(partition, { heard: this.heard, agreements: this.agreements, send });
+    this.#lostLogs = new LostLogs(partition, this.heard, send);
     this.#returns = new Returns(partition, this.agreements, send);
-  }
-
-  get mismatchCount(): number {
-    return this.#mismatches;
-  }
-
-  get setBackCount(): number {
-    return this.#returns.setBackCount;
-  }
-
-  get malformedCount(): number {
-    return this.#malformed + this.intake.malformedCount;
-  }
-
-  setNodes(nodes: RegionDirectoryEntry['nodes']): void {
-    this.#nodes = nodes;
-  }
-
-  setDirectory(directory: Directory): void {
-    this.#directory = directory;
   }
 
   elected(): void {
     if (startsOnCausalMerge(this.#partition)) this.#partition.proposals.proposeOwn({ kind: 'goByNames' });
+    // A write from before its partition knows the other regions reaches them only by state exchange, without its author.
+    if (this.#partition.turn.historyDefault.isWanted) this.#addConfigured();
     this.#publishedLog = null;
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
-    this.intake.heard();
+    this.logReceiver.heard();
   }
 
   resigned(): void {
-    this.intake.clear();
+    this.logReceiver.clear();
     this.exchange.clear();
     this.#answers.clear();
-    this.#outlets.clear();
+    this.#logSender.clear();
     this.#reports.clear();
     this.#returns.clear();
+    this.#lostLogs.clear();
     this.#differing.clear();
   }
 
   /** The positions came from a snapshot or an exchange. */
   positionsChanged(): void {
     if (!this.#partition.isLeader) return;
-    this.intake.restart();
-    this.intake.heard();
+    this.logReceiver.restart();
+    this.logReceiver.heard();
   }
 
   regionUp(region: RegionId): void {
-    this.intake.regionChanged(region);
+    this.logReceiver.regionChanged(region);
     if (!this.#partition.isLeader || this.#partition.state.header.regions.get(region)?.outSince !== null) return;
     this.agreements.announce(region);
     this.#heartbeat(region);
   }
 
   regionDown(region: RegionId): void {
-    this.intake.regionChanged(region);
-    this.#outlets.regionGone(region);
+    this.logReceiver.regionChanged(region);
+    this.#logSender.regionGone(region);
     this.#partition.turn.link.regionGone(region);
     this.exchange.regionGone(region);
     this.#answers.regionGone(region);
@@ -140,7 +123,7 @@ export class RegionLinks {
       message = decodeLinkFrame(frame);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.#malformed++;
+      this.#partition.linkCounters.malformed++;
       return;
     }
     const { state, isLeader } = this.#partition;
@@ -157,21 +140,29 @@ export class RegionLinks {
     if (record.outSince !== null) return;
     switch (message.kind) {
       case 'pull':
-        if (!this.#returns.isPutBack(message.origin, message.from - 1)) this.#outlets.pulled(from, message);
+        if (!this.#returns.isPutBack(message.origin, message.from - 1)) this.#logSender.pulled(from, message);
         return;
       case 'entries':
-        return this.intake.entries(from, message);
+        return this.logReceiver.entries(from, message);
       case 'trimmed':
-        if (this.intake.trimmed(from, message.origin, message.first)) this.#beginExchange(from);
+        if (this.logReceiver.trimmed(from, message.origin, message.first)) this.#beginExchange(from);
         return;
       case 'ended':
         return this.#returns.ended(message.origin);
+      case 'clockAsk':
+      case 'clock':
+        return this.outbound.receive(from, message);
       case 'digestsAsk':
         if (!this.#returns.isFallen(from)) this.#answers.answer(from, message);
         return;
       case 'keysAsk':
       case 'valuesAsk':
         return this.#answers.answer(from, message);
+      case 'voters':
+      case 'positionsAsk':
+      case 'positions':
+        // The node routes these to `VotingRegions`.
+        return;
       case 'digests':
       case 'keys':
       case 'values':
@@ -180,7 +171,7 @@ export class RegionLinks {
   }
 
   batch(batch: LogBatch): void {
-    if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition)) this.intake.batch(batch);
+    if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition)) this.logReceiver.batch(batch);
   }
 
   published(origin: ReplicaId, last: number): void {
@@ -192,11 +183,14 @@ export class RegionLinks {
   tick(): void {
     const { isLeader, turn } = this.#partition;
     this.heard.tick(turn.now);
+    this.outbound.tick();
     if (!isLeader) return;
     const { monoMs } = turn.now;
-    this.intake.tick();
+    this.logReceiver.tick();
+    if (this.#isAwaited) this.logReceiver.bypassLateSources();
     this.exchange.tick();
     this.agreements.tick();
+    this.#lostLogs.tick();
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
       // To those that are out as well: so they hear of that, and can say that they live.
@@ -216,19 +210,37 @@ export class RegionLinks {
     }
   }
 
+  /** A call waits for this partition's replication, so latency now matters more than the size of batches. */
+  hurry(): void {
+    this.#hurryUntilMs = this.#partition.turn.now.monoMs + hurryMs;
+  }
+
+  get #isAwaited(): boolean {
+    return this.#partition.turn.now.monoMs < this.#hurryUntilMs;
+  }
+
   /** Proposes what came. */
   takeIn(): void {
     const { isLeader, proposals } = this.#partition;
     // A type may answer an entry with a write.
-    if (isLeader && !proposals.isLogOver) this.intake.flush();
+    if (isLeader && !proposals.isLogOver) this.logReceiver.flush(this.#isAwaited);
   }
 
   /** Passes on what was applied. */
   passOn(): void {
     if (!this.#partition.isLeader) return;
     this.#returns.tick();
-    this.#outlets.flush();
+    this.#logSender.flush(this.#isAwaited);
     if (this.#partition.turn.options.linkHasLog) this.#publish();
+  }
+
+  /** This replica has applied everything that some other region had when this node first heard from it. */
+  isCaughtUp(): boolean {
+    const { header, regions } = this.#partition.state;
+    return [...header.regions.keys()].some((region) => {
+      const positions = this.heard.of(region)?.firstPositions;
+      return positions !== undefined && [...positions].every(([origin, last]) => regions.applied(origin) >= last);
+    });
   }
 
   status(record: RegionRecord): RegionStatus['partitions'][number] {
@@ -237,13 +249,12 @@ export class RegionLinks {
     const told = this.heard.of(record.region);
     const origin = told?.heartbeat.origin ?? record.report?.origin ?? null;
     const applied = origin === null ? 0 : state.regions.applied(origin);
-    const theirs = Math.max(told?.positions.get(own) ?? 0, record.report?.positions.get(own) ?? 0);
     return {
       partition: id,
       applied,
       head: Math.max(applied, origin === null ? 0 : this.heard.head(origin)),
       lagMs: origin === null ? 0 : Math.round(this.heard.lagMs(origin, applied)),
-      unacknowledged: Math.max(0, state.regions.applied(own) - theirs),
+      unacknowledged: Math.max(0, state.regions.applied(own) - this.outbound.confirmed(record)),
     };
   }
 
@@ -262,7 +273,7 @@ export class RegionLinks {
       positions: state.regions.list(),
       digest: state.values.digests.root,
       wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())),
-      nodes: id === 0 ? this.#nodes : [],
+      nodes: id === 0 ? turn.nodes : [],
       regions:
         id === 0
           ? Array.from(header.regions.values(), ({ region, urls, evicted, changedAt }) => ({
@@ -288,7 +299,7 @@ export class RegionLinks {
     if (id === 0) this.#learn(record, message);
     const { origin } = state.header;
     if (this.#returns.isPutBack(origin, takenPositions(message.positions).get(origin) ?? 0)) return;
-    this.intake.heard();
+    this.logReceiver.heard();
     if (this.#returns.isCurrent(record, message)) this.#report(from, message);
     this.#compare(from, message);
   }
@@ -358,7 +369,7 @@ export class RegionLinks {
     const times = (this.#differing.get(from) ?? 0) + 1;
     this.#differing.set(from, times);
     if (times < 2) return;
-    this.#mismatches++;
+    this.#partition.linkCounters.mismatches++;
     this.#differing.delete(from);
     this.#beginExchange(from);
   }
@@ -368,25 +379,19 @@ export class RegionLinks {
     const { state, id, proposals, turn } = this.#partition;
     const { regions } = state.header;
     if (isSwitchDue(this.#partition)) proposals.proposeOwn({ kind: 'goByNames' });
-    if (id === 0) {
-      for (const { region, urls } of turn.options.regions) {
-        if (region !== turn.options.region && !regions.has(region))
-          proposals.proposeOwn({
-            kind: 'regionSet',
-            region,
-            urls,
-            nodes: null,
-            evicted: false,
-            changedAt: configuredAt,
-          });
-      }
-      return;
-    }
-    for (const { region, urls, evicted, changedAt } of this.#directory().values()) {
+    if (id === 0) return this.#addConfigured();
+    for (const { region, urls, evicted, changedAt } of turn.regionRecords().values()) {
       const known = regions.get(region);
       if (known === undefined || compareStamps(changedAt, known.changedAt) > 0)
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted, changedAt });
     }
+  }
+
+  #addConfigured(): void {
+    const { state, proposals, turn } = this.#partition;
+    for (const { region, urls } of turn.options.regions)
+      if (region !== turn.options.region && !state.header.regions.has(region))
+        proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: configuredAt });
   }
 
   #retain(): void {

@@ -2,8 +2,8 @@ import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { goesByNames } from '../state/features.ts';
-import { takenPositions } from '../state/region-log.ts';
-import type { RegionRecord } from '../state/region-record.ts';
+import { takenPositions } from '../state/regions/region-log.ts';
+import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Agreements } from './agreements.ts';
 import type { LinkMessage } from './link-message.ts';
 import { isSwitchDue } from './merge-rule.ts';
@@ -33,17 +33,11 @@ export class Returns {
   #shown: number | null = null;
   /** This leader has proposed the end of this log. */
   #ending: ReplicaId | null = null;
-  #setBacks = 0;
 
   constructor(partition: PartitionCore, agreements: Agreements, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
     this.#agreements = agreements;
     this.#send = send;
-  }
-
-  /** How often it was seen that others know this region's log otherwise than it does itself. */
-  get setBackCount(): number {
-    return this.#setBacks;
   }
 
   clear(): void {
@@ -147,10 +141,12 @@ export class Returns {
     const mayBegin = proposals.isLogOver ? !goesByNames(state.header) : isSwitchDue(this.#partition);
     const commands = mayBegin ? [{ kind: 'goByNames' } as const] : [];
     if (commands.length === 0 && !goesByNames(state.header)) return;
-    this.#setBacks++;
+    this.#partition.linkCounters.setBacks++;
     const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
     const keptDots = turn.restored.keptDots(this.#partition.id, origin);
-    if (proposals.proposeTogether([...commands, { kind: 'nextLog', ended: origin, at, keptDots }]))
+    const isRestored = proposals.isLogOver && state.header.history.generation > 0;
+    const skip = isRestored ? [{ kind: 'historyRestored', origin } as const] : [];
+    if (proposals.proposeTogether([...commands, ...skip, { kind: 'nextLog', ended: origin, at, keptDots }]))
       this.#ending = origin;
   }
 }

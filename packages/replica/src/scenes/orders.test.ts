@@ -44,3 +44,20 @@ it('a node that has not heard of a member does not say that it is none', () => {
   const again = world.call(lagging, { kind: 'changeMembers', add: [], remove: [n4.node] });
   expect(world.settle(again)).toMatchObject({ kind: 'error', code: 'MEMBER_UNKNOWN' });
 });
+
+it('a founder that crashed before it stored a member list learns that it was removed', () => {
+  const world = new World({});
+  const [removed] = world.names;
+  world.isolate(removed!);
+  world.run(100);
+  world.crash(removed!);
+  world.heal();
+  const leader = world.awaitLeader();
+  world.run(500);
+  expect(world.settle(world.call(leader, { kind: 'changeMembers', add: [], remove: [removed!] }))).toEqual({
+    kind: 'done',
+  });
+  world.start(removed!);
+  expect(world.replica(removed!).isRemoved).toBe(false);
+  world.until(() => world.replica(removed!).isRemoved);
+});

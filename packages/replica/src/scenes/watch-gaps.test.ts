@@ -1,6 +1,6 @@
-import { utf8Decode } from '@skerry/base';
+import { regionId, utf8Decode } from '@skerry/base';
 import { partitionOf, type Answer, type Operation, type WatchAnswer } from '@skerry/api';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { filled, goes, isSplit, manyKeys, split, stays } from '../testing/splits.ts';
 import { set, World, type Call, type WorldOptions } from '../testing/world.ts';
 
@@ -98,6 +98,114 @@ it('a cursor from a history that was lost in a restore leads to a reset', () => 
   const watch = world.call('n1', watchAll(cursor));
   world.until(() => hasState(watch));
   expect(received(watch, 'state')).toEqual(['kept=1']);
+});
+
+describe('after a recovery has reused log indices', () => {
+  const cursorAt = (world: World, name: string): string =>
+    (world.settle(world.call(name, watchAll(null))) as WatchAnswer).cursor;
+  const resumes = (world: World, name: string, cursor: string): WatchAnswer =>
+    world.settle(world.call(name, watchAll(cursor))) as WatchAnswer;
+  const writeMany = (world: World, key: string, count: number): void => {
+    for (let i = 0; i < count; i++) world.settle(world.call('n1', set(key, `${i}`), { client: `${key}${i}` }));
+  };
+
+  it.each([
+    ['three nodes', { nodeCount: 3 }],
+    ['partitions on other nodes', { nodeCount: 5, partitionCount: 4, replication: 3 }],
+  ])('with %s, every restored node resets older cursors and resumes newer ones', (_name, options) => {
+    const world = filled(options);
+    world.run(5_000);
+    const backups = world.names.map((name) => world.backup(name));
+    // The second restore of the same backup invalidates the cursors of the first.
+    for (const round of [1, 2]) {
+      writeMany(world, 'lost', 3);
+      const old = cursorAt(world, 'n1');
+      for (const name of world.names) world.crash(name);
+      for (const [at, name] of world.names.entries()) world.restore(name, backups[at]!);
+      for (const [at, name] of world.names.entries()) {
+        world.start(name, { restoredAs: 100 * round + at });
+        world.run(10);
+      }
+      for (const key of manyKeys) writeMany(world, key, 2 * round);
+      const fresh = cursorAt(world, 'n1');
+      for (const name of world.names) {
+        expect(resumes(world, name, old).reset, name).toBeDefined();
+        expect(resumes(world, name, fresh).reset, name).toBeUndefined();
+      }
+    }
+  });
+
+  it('a sole survivor resets a cursor from entries that it never had, also after another restart', () => {
+    const world = filled();
+    world.isolate('n1');
+    for (let i = 0; i < 3; i++) write(world, set('lost', `${i}`), 'n2');
+    const old = cursorAt(world, 'n2');
+    for (const name of world.names) world.crash(name);
+    world.start('n1', { alone: true });
+    writeMany(world, 'new', 10);
+    const fresh = cursorAt(world, 'n1');
+    world.run(500);
+    world.crash('n1');
+    world.start('n1');
+    expect(resumes(world, 'n1', old).reset).toBeDefined();
+    expect(resumes(world, 'n1', fresh).reset).toBeUndefined();
+  });
+});
+
+describe('a watch on a node that is partitioned from its region', () => {
+  it.each(['leader', 'follower'])('says behind on a %s, until it has delivered what it missed', (role) => {
+    const world = filled();
+    world.run(100);
+    const name = world.names.find((one) => (one === world.leader()) === (role === 'leader'))!;
+    const other = world.names.find((one) => one !== name)!;
+    const [watch, healthy] = [world.call(name, watchAll(null)), world.call(other, watchAll(null))];
+    world.settle(watch);
+    world.isolate(name);
+    write(world, set('missed', '1'), other);
+    world.until(() => pagesOf(watch).at(-1)?.behind === true, 5_000, 'a page that says behind');
+    world.heal();
+    world.until(() => pagesOf(watch).at(-1)?.behind === undefined);
+    expect(received(watch, 'changes')).toEqual(['missed=1']);
+    expect(pagesOf(healthy).filter(({ behind }) => behind)).toEqual([]);
+  });
+
+  it('says behind for a partition that other nodes host', () => {
+    const world = filled({ nodeCount: 5, partitionCount: 2, replication: 3 });
+    const outsiders = (): string[] => world.names.filter((name) => !world.replica(name).partitionsForTests[1]!.isHere);
+    world.until(() => outsiders().length === 2, 60_000);
+    const [name, other] = outsiders() as [string, string];
+    const key = manyKeys.find((one) => partitionOf(one, 2) === 1)!;
+    const watch = world.call(name, { kind: 'watch', key, prefix: false, cursor: null });
+    world.settle(watch);
+    world.isolate(name);
+    write(world, set(key, 'missed'), other);
+    world.until(() => pagesOf(watch).at(-1)?.behind === true, 5_000, 'a page that says behind');
+    world.heal();
+    world.until(() => pagesOf(watch).at(-1)?.behind === undefined);
+    expect(received(watch, 'changes')).toEqual([`${key}=missed`]);
+  });
+});
+
+it('a watch says behind until its region is synchronized', () => {
+  const world = filled({ nodeCount: 1, regions: [{ region: regionId('unreachable'), urls: [] }] });
+  const watch = world.call('n1', watchAll(''));
+  expect(world.settle(watch)).toMatchObject({ reset: 'last', behind: true });
+  world.run(1_000);
+  expect(pagesOf(watch)).toHaveLength(1);
+  world.replica('n1').partitionsForTests[0]!.turn.isSynchronized = true;
+  world.run(1_000);
+  expect(pagesOf(watch).map(({ behind }) => behind)).toEqual([true, undefined]);
+});
+
+it('a state does not read the tombstones that an earlier one has read', () => {
+  const world = new World({ nodeCount: 1 });
+  world.awaitLeader();
+  for (const operation of [...manyKeys.map((key) => set(key, key)), ...manyKeys.map(remove)]) write(world, operation);
+  world.settle(world.call('n1', watchAll('')));
+  const { state } = world.replica('n1').partitionsForTests[0]!;
+  const scans = vi.spyOn(state, 'keyRecords');
+  expect(world.settle(world.call('n1', watchAll('')))).toMatchObject({ reset: 'last', events: [] });
+  expect(scans.mock.calls.flatMap(([range]) => [...state.store.scan(range)])).toEqual([]);
 });
 
 describe('a split', () => {

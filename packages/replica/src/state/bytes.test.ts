@@ -3,7 +3,7 @@ import { CausalContext, prepareOperation, type Operation, type Stamp, type Write
 import { expect, it } from 'vitest';
 import { commandBytes, decodeCommand, type Command } from './command.ts';
 import { decodeResult, encodeResult, type CommandResult } from './result.ts';
-import { TakenAway } from './taken-away.ts';
+import { TakenAway } from './values/taken-away.ts';
 
 const text = (value: string): Uint8Array => utf8Encode(value);
 const stamp = (wallMs: number): Stamp => ({ wallMs, counter: 2, replica: replicaId(9) });
@@ -246,6 +246,15 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   ],
   newLog: [{ kind: 'newLog', ended: replicaId(21), at: stamp(7) }],
   nextLog: [{ kind: 'nextLog', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
+  safeEviction: [{ kind: 'safeEviction' }],
+  discardHeld: [{ kind: 'discardHeld', origin: replicaId(21) }],
+  purge: [
+    { kind: 'purge', id, key: 'k' },
+    { kind: 'purge', id: { ...id, note: { author: 'ann', message: null } }, key: 'k' },
+  ],
+  historySwitch: [{ kind: 'historySwitch', generation: 2, isEnabled: true, bytesMax: 300 }],
+  historyUpkeep: [{ kind: 'historyUpkeep', ageMs: 1_000, bytesMax: 300 }],
+  historyRestored: [{ kind: 'historyRestored', origin: replicaId(21) }],
 };
 
 const results: readonly CommandResult[] = [

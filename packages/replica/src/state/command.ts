@@ -1,8 +1,9 @@
 import { ByteReader, ByteWriter, DecodeError, Slab, type ClientId } from '@skerry/base';
-import { decodeDot, type Dot } from '@skerry/crdt';
+import { decodeDot, isRegisterOperation, type Dot } from '@skerry/crdt';
 import { commandId } from './command-id.ts';
 import { exchange, type ExchangeCommand } from './commands/exchange.ts';
 import { expiry, type ExpireCommand } from './commands/expire.ts';
+import { history, purges, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
 import { leases, type LeaseCommand } from './commands/leases.ts';
 import { members, type MemberCommand } from './commands/members.ts';
 import { placement, type PlacementCommand } from './commands/placement.ts';
@@ -19,7 +20,7 @@ import { planOf, readFields, writeFields, type Plan } from './record.ts';
 export type { CommandId } from './command-id.ts';
 
 /** Writes of clients, which take effect once. */
-export type AnsweredCommand = WriteCommand | TxnCommand | LeaseCommand;
+export type AnsweredCommand = WriteCommand | TxnCommand | LeaseCommand | PurgeCommand;
 type ChangingCommand =
   | PromoteCommand
   | ExpireCommand
@@ -29,6 +30,7 @@ type ChangingCommand =
   | LegacyCommand
   | PlacementCommand
   | SpanningCommand
+  | HistoryCommand
   | SplitCommand;
 
 /** What the log carries: deterministic input of the state machine. `commands/` has each with its bytes and what it does. */
@@ -47,6 +49,8 @@ const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
   ...placement,
   ...spanning,
   ...splits,
+  ...purges,
+  ...history,
 };
 
 interface Known {
@@ -78,8 +82,8 @@ export function encodeCommand(writer: ByteWriter, command: Command): void {
 }
 
 export function decodeCommand(reader: ByteReader): Command {
-  const { kind, plan } = knownBy(reader);
-  return readFields(plan, reader, { kind }) as Command;
+  const { kind, plan, type } = knownBy(reader);
+  return type.read?.(reader) ?? (readFields(plan, reader, { kind }) as Command);
 }
 
 function knownBy(reader: ByteReader): Known {
@@ -102,12 +106,18 @@ export function commandHead(
 
 /** The dot of an encoded promotion, without decoding the rest; null for any other command. */
 export function promotedDot(bytes: Uint8Array): Dot | null {
-  if (bytes[0] !== promotions.promote.code) return null;
-  const reader = new ByteReader(bytes);
-  reader.u8();
+  return bytes[0] === promotions.promote.code ? decodeDot(atOperation(bytes)) : null;
+}
+
+/** True if an encoded promotion sets a register. */
+export function promotesRegister(bytes: Uint8Array): boolean {
+  return isRegisterOperation(atOperation(bytes));
+}
+
+function atOperation(promotion: Uint8Array): ByteReader {
+  const reader = new ByteReader(promotion).skip(1);
   commandId.read(reader);
-  reader.text();
-  return decodeDot(reader);
+  return reader.skip(reader.varint());
 }
 
 /** A promotion, which anything else is not. */
@@ -121,14 +131,14 @@ export function decodePromote(reader: ByteReader): PromoteCommand {
 const slab = new Slab();
 
 export function commandBytes(command: Command): Uint8Array {
-  const writer = new ByteWriter(sizeHint(command));
+  const writer = new ByteWriter(sizeHint(command), slab);
   encodeCommand(writer, command);
-  return writer.finish(slab);
+  return writer.finish();
 }
 
 /** Room for the large ones, so that they are not copied while the writer grows. */
 function sizeHint(command: Command): number {
-  if (command.kind === 'set') return 192 + command.value.length;
+  if (command.kind === 'set') return 192 + command.key.length + command.value.length;
   if (command.kind !== 'promote') return 192;
   const { body } = command.write.op;
   return 192 + (body.type === 'register' ? (body.value?.length ?? 0) : 0);

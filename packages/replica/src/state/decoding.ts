@@ -1,7 +1,8 @@
+import type { TxnOperation } from '@skerry/api';
 import { ByteReader } from '@skerry/base';
-import { decodeCommand, decodePromote, type Command } from './command.ts';
-import type { KeyRecords } from './key-records.ts';
-import { decodeRegionEntry } from './region-entry.ts';
+import { decodeCommand, decodePromote, promotesRegister, type Command } from './command.ts';
+import type { KeyRecords } from './values/key-records.ts';
+import { decodeRegionEntry } from './regions/region-entry.ts';
 
 /** What may be decoded for one log entry: a few milliseconds of work. */
 const decodedBytesMax = 32 * 1_024;
@@ -44,23 +45,28 @@ export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undef
   if (kind !== 'txn') return 0;
   const txn = decodeCommand(new ByteReader(command));
   if (txn.kind !== 'txn') return 0;
-  const bytesOf = (branch: typeof txn.then): number =>
-    branch.reduce((sum, { kind: each, key }) => sum + (each === 'get' ? records.storedBytes(key) : 0), 0);
-  return Math.floor(Math.max(bytesOf(txn.then), bytesOf(txn.otherwise)) * readShare);
+  return Math.floor(Math.max(bytesRead(txn.then, records), bytesRead(txn.otherwise, records)) * readShare);
+}
+
+function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number {
+  return branch.reduce((sum, { kind, key }) => sum + (kind === 'get' ? records.storedBytes(key) : 0), 0);
+}
+
+/** What it costs to move the values of deleted keys into the history, counted like bytes to decode. */
+export function deletesToDecode(keys: readonly string[], records: KeyRecords): number {
+  return Math.floor(keys.reduce((sum, key) => sum + records.storedBytes(key), 0) * readShare);
 }
 
 /** Keys of which a command changes or deletes what may be no register. */
 export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefined): readonly string[] {
-  const reader = new ByteReader(command);
   if (kind === 'update' || kind === 'delete' || kind === 'txn') {
-    const decoded = decodeCommand(reader);
+    const decoded = decodeCommand(new ByteReader(command));
     if (decoded.kind === 'txn')
       return [...decoded.then, ...decoded.otherwise].flatMap((one) => (one.kind === 'delete' ? [one.key] : []));
     return decoded.kind === 'update' || decoded.kind === 'delete' ? [decoded.key] : nothing;
   }
-  if (kind !== 'promote') return nothing;
-  const { key, op } = decodePromote(reader).write;
-  return op.body.type === 'register' ? nothing : [key];
+  if (kind !== 'promote' || promotesRegister(command)) return nothing;
+  return [decodePromote(new ByteReader(command)).write.key];
 }
 
 /** The same of an entry of another region's log. Throws `DecodeError` if it is none. */

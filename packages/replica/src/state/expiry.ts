@@ -1,45 +1,19 @@
 import { clientId } from '@skerry/base';
-import type { StateKeys } from '../store/keys.ts';
-import type { StagedStore } from '../store/staged-store.ts';
-import type { Copies } from './copies.ts';
-import type { StateHeader } from './header.ts';
-import type { Leases } from './leases.ts';
-import { touchOfLease } from './locks.ts';
-import type { Receipts } from './receipts.ts';
-import type { Regions } from './regions.ts';
-import type { Sessions } from './sessions.ts';
-import type { Spanning } from './spanning.ts';
+import { deleteKey, type Machine } from './machine.ts';
+import { touchOfLease } from './transactions/locks.ts';
 
 import type { Retention } from './retention.ts';
-import { decodeConflict } from './ledger.ts';
+import { decodeConflict } from './values/ledger.ts';
 import type { CommandResult } from './result.ts';
 
 /** At most this many of a kind end with one command; the leader proposes the next one soon. */
-export const expireCountMax = 2_048;
+const expireCountMax = 2_048;
 /** Of receipts more: they go page by page, and quorum-less writes are the fastest. */
 const expireReceiptsMax = 131_072;
 
-/** The parts of the state that have something which ends by itself. */
-interface Expiring {
-  readonly keys: StateKeys;
-  readonly header: StateHeader;
-  readonly leases: Leases;
-  readonly sessions: Sessions;
-  readonly receipts: Receipts;
-  readonly copies: Copies;
-  readonly regions: Regions;
-  readonly spanning: Spanning;
-  readonly outcome: { conflictsDropped: number };
-}
-
-/** Ends leases, sessions, receipts and conflicts whose time is over. `deleteKeys` writes the tombstones of a lease's keys. */
-export function expire(
-  state: Expiring,
-  store: StagedStore,
-  retention: Retention,
-  deleteKeys: (keys: readonly string[]) => void,
-): void {
-  const { header } = state;
+/** Ends leases, sessions, idempotency keys, receipts and conflicts whose time is over. */
+export function expire(state: Machine, retention: Retention): void {
+  const { header, store } = state;
   if (header.reseeding === null) {
     // One whose keys a transaction holds ends after that.
     const due = state.leases
@@ -48,11 +22,12 @@ export function expire(
     // All keys are looked up first: a range that follows a change costs as much as there are changes.
     const ended = due.map((lease) => ({ lease, keys: state.leases.keysOf(lease) }));
     for (const { lease, keys } of ended) {
-      deleteKeys(keys);
+      for (const key of keys) deleteKey(state, key);
       state.leases.remove(lease);
     }
   }
-  expireSessions(state, store, retention);
+  expireSessions(state, retention);
+  state.idempotency.expire(expireCountMax);
   expireReceipts(state, retention);
   for (let left = expireCountMax; left > 0 && header.conflicts.next > header.conflicts.first; left--) {
     const key = state.keys.conflict(header.conflicts.first);
@@ -74,8 +49,8 @@ function birthMarginMs(idleMs: number): number {
   return Math.min(600_000, Math.floor(idleMs / 2));
 }
 
-function expireSessions(state: Expiring, store: StagedStore, retention: Retention): void {
-  const { header } = state;
+function expireSessions(state: Machine, retention: Retention): void {
+  const { header, store } = state;
   const horizonMs = header.clusterMs - retention.sessionIdleMs;
   const quorumlessHorizonMs = header.clusterMs - retention.sessionIdleQuorumlessMs;
   header.sessionHorizonMs = Math.max(header.sessionHorizonMs, horizonMs + birthMarginMs(retention.sessionIdleMs));
@@ -83,20 +58,8 @@ function expireSessions(state: Expiring, store: StagedStore, retention: Retentio
     header.sessionQuorumlessHorizonMs,
     quorumlessHorizonMs + birthMarginMs(retention.sessionIdleQuorumlessMs),
   );
-  const idle = [
-    {
-      from: state.keys.range('x').from,
-      to: state.keys.sessionActive(Math.max(0, horizonMs), ''),
-      limit: expireCountMax,
-    },
-    {
-      from: state.keys.range('z').from,
-      to: state.keys.sessionActiveQuorumless(Math.max(0, quorumlessHorizonMs), ''),
-      limit: expireCountMax,
-    },
-  ];
-  for (const range of idle) {
-    for (const { key } of [...store.scan(range)]) {
+  for (const range of state.sessions.idleRanges(horizonMs, quorumlessHorizonMs)) {
+    for (const { key } of [...store.scan({ ...range, limit: expireCountMax })]) {
       const client = clientId(key.slice(-32));
       const session = state.sessions.find(client);
       if (session === null) store.deferDelete(key);
@@ -106,7 +69,7 @@ function expireSessions(state: Expiring, store: StagedStore, retention: Retentio
 }
 
 /** What is still owed to a client is kept in its session. */
-function expireReceipts(state: Expiring, { receiptCountMax }: Retention): void {
+function expireReceipts(state: Machine, { receiptCountMax }: Retention): void {
   for (const { dot, receipt, write } of state.receipts.trim(receiptCountMax, expireReceiptsMax)) {
     state.copies.forget(dot);
     const session = write === null ? null : state.sessions.find(write.client);

@@ -1,6 +1,5 @@
 import { replicaId, type ReplicaId } from '@skerry/base';
 import type { Part } from '@skerry/crdt';
-import type { StateHeader } from './header.ts';
 
 /**
  * What this version supports beyond its protocol versions. Nodes announce these names when they connect, and regions announce them
@@ -21,7 +20,35 @@ export const features: readonly string[] = [
   'gossip',
   'names',
   'unreached',
+  'epoch',
+  'regionStatus',
+  'voters',
+  'after',
+  'safeEviction',
+  'idempotency',
+  'revisions',
 ];
+
+/** A partition that uses it has, or has had, a history (see `history/`), and commands can carry an author and a message. */
+export const revisionsFeature = 'revisions';
+
+/** The IDs of commands and pending writes can carry an idempotency key. Other regions never see it. */
+export const idempotencyFeature = 'idempotency';
+
+/**
+ * A partition that uses it keeps hiding the incomplete transactions of a lost region, and keeps an evicted region's shares of bounded
+ * counters. See `regions/lost-logs.ts` for when it begins to.
+ */
+export const safeEvictionFeature = 'safeEviction';
+
+/** Regions measure each other's clocks, and nodes report replication progress to their peers. No replicated state depends on it. */
+export const regionStatusFeature = 'regionStatus';
+
+/** Nodes and regions agree on the voting regions, and report their positions on request. */
+export const votersFeature = 'voters';
+
+/** Nodes wait for `after` before every sub-request, and accept sub-requests that only wait. Nothing of it is stored. */
+export const afterFeature = 'after';
 
 /** Causal-context merge: regions join by the dots that each has seen, so none needs another's tombstones. See `joinValues`. */
 export const namesFeature = 'names';
@@ -31,6 +58,9 @@ export const featuresOfEveryNode: readonly string[] = features.slice(0, features
 
 /** Nodes tell each other which members they cannot reach. Nothing of it is stored. */
 export const unreachedFeature = 'unreached';
+
+/** Nodes exchange the region's epoch, and accept watch cursors that carry an epoch or a tag of the caller's rights. */
+export const epochFeature = 'epoch';
 
 /** Partitions split in two. */
 export const splitFeature = 'split';
@@ -50,15 +80,20 @@ export const zonesFeature = 'zones';
  */
 export const featuresLog: ReplicaId = replicaId(1);
 
+/** The part of the state header that lists the features in use. */
+interface FeaturesInUse {
+  features: ReadonlySet<string>;
+}
+
 /** The feature is in use here: everybody could read it once, and whoever comes later has to. */
-export function noteFeature(name: string, header: StateHeader): void {
+export function noteFeature(name: string, header: FeaturesInUse): void {
   if (!header.features.has(name)) header.features = new Set([...header.features, name]);
 }
 
-export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: StateHeader): void {
+export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
   for (const { type } of parts) if (features.includes(type)) noteFeature(type, header);
 }
 
-export function goesByNames({ features: used }: Pick<StateHeader, 'features'>): boolean {
+export function goesByNames({ features: used }: FeaturesInUse): boolean {
   return used.has(namesFeature);
 }

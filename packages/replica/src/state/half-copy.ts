@@ -1,8 +1,9 @@
 import type { StorageRecord } from '../ports/storage.ts';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
-import { Digests } from './digests.ts';
+import { Digests } from './values/digests.ts';
+import { requestScrub } from './history/facts.ts';
 import { encodeHeader } from './header.ts';
-import { decodeKeyRecord } from './key-record.ts';
+import { decodeKeyRecord } from './values/key-record.ts';
 import { halvesOf, hasKey, type Slice } from './slice.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -11,10 +12,10 @@ const stepRecords = 256;
 const stepBytes = 256 * 1_024;
 
 /**
- * Records that both halves go on with (see `store/keys.ts`): sessions, leases, receipts, region logs, and what is known of deletes. The
- * ledger, the feed, members and places stay with the half that keeps the number.
+ * Records that both halves go on with (see `store/keys.ts`): sessions, idempotency keys, leases, receipts, region logs,
+ * the history, and what is known of deletes. The ledger, the feed, members and places stay with the half that keeps the number.
  */
-const shared: ReadonlySet<string> = new Set('crxzeytagvdw');
+const shared: ReadonlySet<string> = new Set('HIJKPcrxzeytagvdw');
 
 /** The generation in which the half that goes is put together; the other one has what a partition has before it is told anything. */
 export const halfGeneration = 1;
@@ -98,6 +99,8 @@ export class HalfCopy {
     state.values.digests.save();
     const cuts = [...header.split.cuts, { modulus: header.split.modulus, index: header.applied, term: header.term }];
     header.split = { ...header.split, modulus: this.#half.modulus, stage: 'none', cuts };
+    // Each half drops the other one's changes from its copy of the history.
+    if (header.history.isEnabled) requestScrub(header.history);
     store.defer(keys.header, encodeHeader(header));
     store.defer(keys.unswept, new Uint8Array(0));
     if (!this.#isKept) return;

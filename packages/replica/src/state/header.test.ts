@@ -4,7 +4,7 @@ import { simpleConfig } from '@skerry/raft';
 import { describe, expect, it } from 'vitest';
 import { decodeHeader, emptyHeader, encodeHeader, type StateHeader } from './header.ts';
 import { reseedingStages } from './legacy/records.ts';
-import { TakenAway } from './taken-away.ts';
+import { TakenAway } from './values/taken-away.ts';
 
 const stamp = (wallMs: number): Stamp => ({ wallMs, counter: 1, replica: replicaId(9) });
 const context = (...sequences: number[]): CausalContext =>
@@ -75,8 +75,26 @@ const full: StateHeader = {
   reseededFor: stamp(7),
   takenAway: takenAway(5, 9),
   exchangedTombstones: 20,
-  features: new Set(['x', 'y', 'split']),
+  features: new Set(['x', 'y', 'split', 'revisions']),
   split: { modulus: 32, stage: 'closes', wanted: 64, cuts: [{ modulus: 22, index: 23, term: 24 }], leaseOrder: 25 },
+  history: {
+    generation: 30,
+    isEnabled: true,
+    revision: 31,
+    baseRevision: 33,
+    oldestRevision: 34,
+    oldestMs: 35,
+    baseMs: 34,
+    compactedRevision: 36,
+    bytes: 37,
+    bytesMax: 38,
+    firstStored: 39,
+    firstStoredClusterMs: 40,
+    scrubsDone: 41,
+    scrubsWanted: 42,
+    scrubbedTo: 'a',
+    scrubUntil: 43,
+  },
 };
 
 /** A context has no fields that a comparison would see. */

@@ -25,7 +25,6 @@ import {
   stamp,
   text,
   wide,
-  type Field,
 } from './record.ts';
 import {
   legacyTombstoneFactsLayout,
@@ -33,9 +32,11 @@ import {
   type LegacyTombstoneFacts,
   type Reseeding,
 } from './legacy/records.ts';
-import type { OriginState } from './region-log.ts';
-import { positionsLayout, regionLayout, type RegionRecord } from './region-record.ts';
-import { TakenAway, takenAwayLayout } from './taken-away.ts';
+import type { OriginState } from './regions/region-log.ts';
+import { positionsLayout, regionLayout, type RegionRecord } from './regions/region-record.ts';
+import { TakenAway, takenAwayLayout } from './values/taken-away.ts';
+import { revisionsFeature } from './features.ts';
+import { historyFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
 import { hasKey } from './slice.ts';
 
 /** The facts of a partition's applied state that are not under a key of their own; one record, written with the data. */
@@ -88,6 +89,7 @@ export interface StateHeader {
   /** Those in use here (see `features.ts`). */
   features: ReadonlySet<string>;
   split: SplitFacts;
+  readonly history: HistoryFacts;
 }
 
 /**
@@ -152,12 +154,13 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
     legacyTombstones: { count: 0, floor: stampZero },
     features: new Set(),
     split: neverSplit,
+    history: noHistory(),
   };
 }
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });
 
-const layout: Field<Omit<StateHeader, 'features' | 'split'>> = record<Omit<StateHeader, 'features' | 'split'>>({
+const layout = record<Omit<StateHeader, 'features' | 'split' | 'history'>>({
   applied: count,
   term: count,
   config: { write: encodeConfigState, read: decodeConfigState },
@@ -206,27 +209,37 @@ const layout: Field<Omit<StateHeader, 'features' | 'split'>> = record<Omit<State
 const version = 5;
 /** The features in use follow the other fields. A header without features keeps the format of 0.1. */
 const versionWithFeatures = 6;
+/** Adds `history.baseMs`. Only a header with history has this version. */
+const versionWithBaseTime = 7;
 const featureList = list(text);
 
 export function encodeHeader(header: StateHeader): Uint8Array {
   const writer = new ByteWriter(256);
   const { features } = header;
-  layout.write(writer.u8(features.size === 0 ? version : versionWithFeatures), header);
+  const hasHistory = features.has(revisionsFeature);
+  const featureVersion = hasHistory ? versionWithBaseTime : versionWithFeatures;
+  layout.write(writer.u8(features.size === 0 ? version : featureVersion), header);
   if (features.size > 0) featureList.write(writer, [...features]);
   if (features.has('split')) splitLayout.write(writer, header.split);
+  if (hasHistory) {
+    historyFactsLayout.write(writer, header.history);
+    count.write(writer, header.history.baseMs);
+  }
   return writer.finish();
 }
 
 export function decodeHeader(bytes: Uint8Array): StateHeader {
   const reader = new ByteReader(bytes.slice());
   const found = reader.u8();
-  if (found !== version && found !== versionWithFeatures)
+  if (found !== version && found !== versionWithFeatures && found !== versionWithBaseTime)
     throw new DecodeError(`unsupported state header version ${found}`);
   const header = layout.read(reader);
   const features = new Set(found === version ? [] : featureList.read(reader));
   const split = features.has('split') ? splitLayout.read(reader) : neverSplit;
+  const history = features.has(revisionsFeature) ? historyFactsLayout.read(reader) : noHistory();
+  const baseMs = found === versionWithBaseTime ? count.read(reader) : 0;
   reader.end();
-  return { ...header, features, split };
+  return { ...header, features, split, history: { ...history, baseMs } };
 }
 
 /** The keys of a partition in this state. */

@@ -1,23 +1,24 @@
-import type { PartitionId } from '@skerry/base';
-import { isTombstone, type Dot, type Value } from '@skerry/crdt';
+import type { ByteReader, PartitionId } from '@skerry/base';
+import { isTombstone, registerValue, valueStamp, type Dot, type Value } from '@skerry/crdt';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { CommandId } from './command-id.ts';
-import type { Copies } from './copies.ts';
+import type { Copies } from './promotion/copies.ts';
 import type { StateHeader } from './header.ts';
-import type { KeyRecord } from './key-record.ts';
-import type { Leases } from './leases.ts';
-import type { Members } from './members.ts';
-import type { Placement } from './placement.ts';
-import type { Receipts } from './receipts.ts';
+import type { IdempotencyRecords } from './idempotency.ts';
+import type { KeyRecord } from './values/key-record.ts';
+import type { Leases } from './leases/leases.ts';
+import type { Members } from './cluster/members.ts';
+import type { Placement } from './cluster/placement.ts';
+import type { Receipts } from './promotion/receipts.ts';
 import type { Recording } from './recording.ts';
-import type { Regions } from './regions.ts';
+import type { Regions } from './regions/regions.ts';
 import type { Fields } from './record.ts';
-import type { CommandResult } from './result.ts';
+import type { CommandResult, TxnResult } from './result.ts';
 import type { Session, Sessions } from './sessions.ts';
-import type { SpanningName } from './spanning-txn.ts';
-import type { Spanning } from './spanning.ts';
-import type { Values } from './values.ts';
+import type { SpanningName } from './transactions/spanning-txn.ts';
+import type { Spanning } from './transactions/spanning.ts';
+import type { Values } from './values/values.ts';
 
 /** What the commands of one log entry come to, beside the changes of values. */
 export interface Outcome {
@@ -39,6 +40,7 @@ export interface Machine {
   readonly store: StagedStore;
   readonly header: StateHeader;
   readonly sessions: Sessions;
+  readonly idempotency: IdempotencyRecords;
   readonly leases: Leases;
   readonly members: Members;
   readonly placement: Placement;
@@ -65,6 +67,8 @@ interface Described<C> {
   /** Stands before it in the log and on the disk: never reuse one. */
   readonly code: number;
   readonly fields: Fields<Omit<C, 'kind'>>;
+  /** Reads `fields` into one object literal, which is several times as fast: for commands that every node applies in bulk. */
+  readonly read?: (reader: ByteReader) => C;
 }
 
 /** A client's write: it takes effect once, and its answer is kept until the client has it. */
@@ -87,6 +91,13 @@ export type Changes<C extends { readonly kind: string }> = {
 /** The committed value; null: there never was one, or its tombstone is forgotten. */
 export function valueAt({ values }: Machine, key: string): Value | null {
   return values.read(key)?.value ?? null;
+}
+
+/** What a transaction's `get`, or a refused swap, reports of the key. */
+export function registerAt(machine: Machine, key: string): Omit<TxnResult, 'key'> {
+  const current = valueAt(machine, key);
+  const value = registerValue(current);
+  return { value, stamp: current === null || value === null ? null : valueStamp(current) };
 }
 
 export function deleteKey({ values }: Machine, key: string): void {

@@ -1,14 +1,25 @@
 import {
   DecodeError,
   replicaId,
-  type ByteReader,
-  type ByteWriter,
+  ByteReader,
+  ByteWriter,
   type ClientId,
   type NodeId,
   type RegionId,
   type ReplicaId,
 } from '@skerry/base';
-import { CausalContext, decodeDot, decodeStamp, encodeDot, encodeStamp, type Dot, type Stamp } from '@skerry/crdt';
+import {
+  CausalContext,
+  decodeDot,
+  decodeStamp,
+  encodeDot,
+  encodeStamp,
+  encodeValue,
+  decodeValue,
+  type Dot,
+  type Stamp,
+  type Value,
+} from '@skerry/crdt';
 import { readClient, readNode, readRegion } from './fields.ts';
 
 /** How something stands in bytes: said once, for both ways. What is read may be a view of the input. */
@@ -37,10 +48,24 @@ export const replica: Field<ReplicaId> = {
 };
 export const stamp: Field<Stamp> = { write: encodeStamp, read: decodeStamp };
 export const dot: Field<Dot> = { write: encodeDot, read: decodeDot };
+export const keyValue: Field<Value> = { write: encodeValue, read: decodeValue };
 export const context: Field<CausalContext> = {
   write: (w, value) => value.encode(w),
   read: (r) => CausalContext.decode(r),
 };
+
+export function encoded<T>(field: Field<T>, value: T, sizeHint = 64): Uint8Array {
+  const writer = new ByteWriter(sizeHint);
+  field.write(writer, value);
+  return writer.finish();
+}
+
+/** Decodes a copy, because storage reuses its memory. Returns null if there is no record. */
+export function decoded<T>(field: Field<T>, stored: Uint8Array): T;
+export function decoded<T>(field: Field<T>, stored: Uint8Array | undefined): T | null;
+export function decoded<T>(field: Field<T>, stored: Uint8Array | undefined): T | null {
+  return stored === undefined ? null : field.read(new ByteReader(stored.slice()));
+}
 
 export function optional<T>(field: Field<T>): Field<T | null> {
   return {

@@ -1,8 +1,22 @@
 import { ByteReader, ByteWriter } from '@skerry/base';
-import { decodeValue, encodeValue, type Dot, type Stamp, type Value } from '@skerry/crdt';
+import type { Dot, Stamp, Value } from '@skerry/crdt';
 import type { ReplicaErrorCode } from '@skerry/api';
-import { bool, bytes, count, dot, list, oneOf, optional, record, stamp, text, union, type Field } from './record.ts';
-import type { LeaseOrder } from './lease-order.ts';
+import {
+  bool,
+  bytes,
+  count,
+  dot,
+  list,
+  oneOf,
+  optional,
+  record,
+  stamp,
+  text,
+  union,
+  keyValue,
+  type Field,
+} from './record.ts';
+import type { LeaseOrder } from './leases/lease-order.ts';
 
 /** What a command came to. Kept per (client, sequence) until the client has it, so that a retry gets the same. */
 export type CommandResult =
@@ -17,6 +31,8 @@ export type CommandResult =
   | { readonly kind: 'updated'; readonly stamp: Stamp; readonly value: Value | null }
   /** A write that would have taken more than there is, and the value as it is; null: there is none. */
   | { readonly kind: 'declined'; readonly stamp: Stamp | null; readonly value: Value | null }
+  /** The idempotency key belongs to a different write. */
+  | { readonly kind: 'keyReused' }
   /** The fence was first. */
   | { readonly kind: 'notApplied' }
   | { readonly kind: 'error'; readonly code: CommandErrorCode }
@@ -26,10 +42,7 @@ export type CommandResult =
 /** Of a transaction that read much and wrote nothing: a retry reads anew, so nobody keeps what the first one found. */
 export type PassingResult = Extract<CommandResult, { readonly kind: 'txn' }> & { readonly isPassing: true };
 
-/**
- * A result that holds a value, with the key of that value, which access control needs. The key is in memory only, because
- * every version must store the same state: a result that was read back from storage lacks it.
- */
+/** A result that holds a value, with the key of that value, which access control needs. Results that 0.2 stored lack it. */
 export type KeyedResult = CommandResult & { readonly subject: string };
 
 /** The key whose value a result holds; null if it is not known. */
@@ -64,15 +77,13 @@ export const errorCodes: readonly CommandErrorCode[] = [
   'TXN_TOO_LARGE',
 ];
 
-const valueLayout: Field<Value> = { write: encodeValue, read: decodeValue };
-
 export const txnResultLayout: Field<TxnResult> = record<TxnResult>({
   key: text,
   stamp: optional(stamp),
   value: optional(bytes),
 });
 
-const layout: Field<CommandResult> = union<CommandResult>('kind of result', {
+export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of result', {
   applied: [0, { stamp: optional(stamp) }],
   refused: [1, { stamp: optional(stamp), value: optional(bytes) }],
   txn: [
@@ -86,15 +97,18 @@ const layout: Field<CommandResult> = union<CommandResult>('kind of result', {
   notApplied: [4, {}],
   error: [5, { code: oneOf('error code', errorCodes) }],
   promoted: [6, { stamp: optional(stamp), dot }],
-  updated: [7, { stamp, value: optional(valueLayout) }],
-  declined: [8, { stamp: optional(stamp), value: optional(valueLayout) }],
+  updated: [7, { stamp, value: optional(keyValue) }],
+  declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
+  keyReused: [20, {}],
 });
 
 export function encodeResult(result: CommandResult): Uint8Array {
   const writer = new ByteWriter(32 + readBytes(result));
-  layout.write(writer, result);
-  return writer.finish();
+  resultLayout.write(writer, result);
+  // Version 0.2 ignores what follows the result.
+  const subject = subjectOf(result);
+  return (subject === null ? writer : writer.text(subject)).finish();
 }
 
 /** Of the values that a transaction read. */
@@ -107,15 +121,8 @@ export function isSmallResult({ kind }: CommandResult): boolean {
   return kind !== 'refused' && kind !== 'txn' && kind !== 'updated' && kind !== 'declined';
 }
 
-export function writeResult(writer: ByteWriter, result: CommandResult): void {
-  layout.write(writer, result);
-}
-
-export function decodeResult(bytes: Uint8Array): CommandResult {
-  return layout.read(new ByteReader(bytes.slice()));
-}
-
-/** Contents are views of what is read. */
-export function readResult(reader: ByteReader): CommandResult {
-  return layout.read(reader);
+export function decodeResult(bytes: Uint8Array): CommandResult | KeyedResult {
+  const reader = new ByteReader(bytes.slice());
+  const result = resultLayout.read(reader);
+  return reader.remaining > 0 ? { ...result, subject: reader.text() } : result;
 }

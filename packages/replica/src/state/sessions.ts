@@ -1,16 +1,9 @@
-import { ByteReader, ByteWriter, type ClientId } from '@skerry/base';
+import { ByteReader, ByteWriter, NumberTable, type ClientId } from '@skerry/base';
 import { IntervalSet } from '@skerry/crdt';
+import type { StorageRange } from '../ports/storage.ts';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
-import {
-  decodeResult,
-  encodeResult,
-  isSmallResult,
-  readBytes,
-  readResult,
-  writeResult,
-  type CommandResult,
-} from './result.ts';
+import { decodeResult, encodeResult, isSmallResult, readBytes, resultLayout, type CommandResult } from './result.ts';
 import type { CommandId } from './command-id.ts';
 import { OldNumbers, pageNumbers } from './old-numbers.ts';
 
@@ -34,12 +27,11 @@ export interface Session {
    * The session was forgotten and is known again only because a node that was cut off handed in a quorum-less write.
    * Nobody knows what else it did, so it makes no consistent write any more.
    */
-  readonly revived: boolean;
-  /**
-   * Results from `answeredBelow` on. Small ones are saved with the session, as they are soon gone again; `saved`: storage
-   * has it as a record of its own.
-   */
-  readonly results: Map<number, { readonly result: CommandResult; saved: boolean }>;
+  revived: boolean;
+  /** Results from `answeredBelow` on. Small ones are saved with the session, as they are soon gone again. */
+  readonly results: NumberTable<CommandResult>;
+  /** The sequences of the results that storage has as records of their own. */
+  readonly saved: Set<number>;
   dirty: boolean;
 }
 
@@ -84,27 +76,18 @@ export class Sessions {
     const prefix = `${this.#keys.session(client)}/`;
     for (const { key, value } of this.#store.scan({ from: prefix, to: `${this.#keys.session(client)}0` })) {
       const sequence = Number.parseInt(key.slice(prefix.length), 16);
-      session.results.set(sequence, { result: decodeResult(value), saved: true });
+      session.results.set(sequence, decodeResult(value));
+      session.saved.add(sequence);
     }
     this.#cached.set(client, session);
     return session;
   }
 
   create(client: ClientId, { clusterMs, revived }: { clusterMs: number; revived: boolean }): Session {
-    const session: Session = {
-      // Cluster time goes back by what was not yet in the log when all nodes restart. Were a session that was born before
-      // forgotten before its birth, it would be taken for new.
-      lastActiveMs: Math.max(clusterMs, sessionBirthMs(client)),
-      quorumless: false,
-      answeredBelow: 1,
-      done: new IntervalSet(),
-      promoted: new IntervalSet(),
-      superseded: new IntervalSet(),
-      pagedBelow: 0,
-      revived,
-      results: new Map(),
-      dirty: false,
-    };
+    // Cluster time goes back by what was not yet in the log when all nodes restart. Were a session that was born before
+    // forgotten before its birth, it would be taken for new.
+    const session = emptySession(Math.max(clusterMs, sessionBirthMs(client)));
+    session.revived = revived;
     this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
     this.#cached.set(client, session);
     this.#markDirty(client, session);
@@ -157,16 +140,14 @@ export class Sessions {
   /** Keeps a result until the client has been answered. */
   owe(client: ClientId, session: Session, { sequence, result }: { sequence: number; result: CommandResult }): void {
     if (sequence < session.answeredBelow || 'isPassing' in result) return;
-    const isLarge = readBytes(result) > largeBytes;
-    if (isLarge) this.#store.defer(this.#keys.result(client, sequence), encodeResult(result));
-    session.results.set(sequence, { result, saved: isLarge });
+    session.results.set(sequence, result);
+    if (readBytes(result) > largeBytes) this.#saveResult(client, session, sequence);
+    else if (session.saved.size > 0) session.saved.delete(sequence);
     this.#markDirty(client, session);
   }
 
   remove(client: ClientId, session: Session): void {
-    for (const [sequence, { saved }] of session.results) {
-      if (saved) this.#store.deferDelete(this.#keys.result(client, sequence));
-    }
+    for (const sequence of session.saved) this.#store.deferDelete(this.#keys.result(client, sequence));
     if (session.pagedBelow > 0) this.#old?.remove(client);
     this.#store.deferDelete(this.#keys.session(client));
     this.#store.deferDelete(this.#activeKey(client, session));
@@ -176,29 +157,26 @@ export class Sessions {
 
   /** True if a session was last active before its horizon. */
   isAnyIdle(horizonMs: number, quorumlessHorizonMs: number): boolean {
-    const ranges = [
-      { from: this.#keys.range('x').from, to: this.#keys.sessionActive(Math.max(0, horizonMs), ''), limit: 1 },
-      {
-        from: this.#keys.range('z').from,
-        to: this.#keys.sessionActiveQuorumless(Math.max(0, quorumlessHorizonMs), ''),
-        limit: 1,
-      },
+    return this.idleRanges(horizonMs, quorumlessHorizonMs).some(
+      (range) => [...this.#store.scan({ ...range, limit: 1 })].length > 0,
+    );
+  }
+
+  /** The index records of those sessions. Each key ends with the client ID. */
+  idleRanges(horizonMs: number, quorumlessHorizonMs: number): StorageRange[] {
+    const keys = this.#keys;
+    return [
+      { from: keys.range('x').from, to: keys.sessionActive(Math.max(0, horizonMs), '') },
+      { from: keys.range('z').from, to: keys.sessionActiveQuorumless(Math.max(0, quorumlessHorizonMs), '') },
     ];
-    return ranges.some((range) => {
-      for (const _ of this.#store.scan(range)) return true;
-      return false;
-    });
   }
 
   /** Writes what changed into the deferred writes; call before they enter a batch. */
   save(): void {
     for (const [client, session] of this.#dirty) {
       this.#store.defer(this.#keys.session(client), encodeSession(session));
-      for (const [sequence, owed] of session.results) {
-        if (owed.saved || isSmallResult(owed.result)) continue;
-        this.#store.defer(this.#keys.result(client, sequence), encodeResult(owed.result));
-        owed.saved = true;
-      }
+      for (const [sequence, result] of session.results.entries())
+        if (!isSmallResult(result) && !session.saved.has(sequence)) this.#saveResult(client, session, sequence);
       session.dirty = false;
     }
     this.#dirty.clear();
@@ -212,18 +190,22 @@ export class Sessions {
   /** Walks the shorter of the sequences passed and the results owed: a busy client moves on by a few at a time. */
   #forgetAnswered(client: ClientId, session: Session, answeredBelow: number): void {
     const { results } = session;
-    const forget = (sequence: number): void => {
-      const owed = results.get(sequence);
-      if (owed === undefined) return;
-      results.delete(sequence);
-      if (owed.saved) this.#store.deferDelete(this.#keys.result(client, sequence));
-    };
     if (answeredBelow - session.answeredBelow <= results.size) {
-      for (let sequence = session.answeredBelow; sequence < answeredBelow; sequence++) forget(sequence);
+      for (let at = session.answeredBelow; at < answeredBelow; at++) this.#forget(client, session, at);
     } else {
-      for (const sequence of [...results.keys()]) if (sequence < answeredBelow) forget(sequence);
+      for (const [at] of results.entries()) if (at < answeredBelow) this.#forget(client, session, at);
     }
     session.answeredBelow = answeredBelow;
+  }
+
+  #saveResult(client: ClientId, { results, saved }: Session, sequence: number): void {
+    this.#store.defer(this.#keys.result(client, sequence), encodeResult(results.get(sequence) as CommandResult));
+    saved.add(sequence);
+  }
+
+  #forget(client: ClientId, { results, saved }: Session, sequence: number): void {
+    if (saved.size > 0 && saved.delete(sequence)) this.#store.deferDelete(this.#keys.result(client, sequence));
+    results.delete(sequence);
   }
 
   /** A consistent write below `answeredBelow` is refused without a look at `done`. */
@@ -259,41 +241,48 @@ export function sessionBirthMs(client: ClientId): number {
   return Number.parseInt(client.slice(0, 12), 16);
 }
 
+function emptySession(lastActiveMs: number): Session {
+  return {
+    lastActiveMs,
+    quorumless: false,
+    answeredBelow: 1,
+    done: new IntervalSet(),
+    promoted: new IntervalSet(),
+    superseded: new IntervalSet(),
+    pagedBelow: 0,
+    revived: false,
+    results: new NumberTable(),
+    saved: new Set(),
+    dirty: false,
+  };
+}
+
 function encodeSession(session: Session): Uint8Array {
   const writer = new ByteWriter(64);
   writer.u48(session.lastActiveMs).bool(session.quorumless).bool(session.revived).varint(session.answeredBelow);
   session.done.encode(writer);
   session.promoted.encode(writer);
   session.superseded.encode(writer);
-  const small = [...session.results].filter(([, { result }]) => isSmallResult(result)).sort(([a], [b]) => a - b);
+  const small = session.results
+    .entries()
+    .filter(([, result]) => isSmallResult(result))
+    .sort(([a], [b]) => a - b);
   writer.varint(small.length);
-  for (const [sequence, { result }] of small) writeResult(writer.varint(sequence), result);
+  for (const [sequence, result] of small) resultLayout.write(writer.varint(sequence), result);
   if (session.pagedBelow > 0) writer.varint(session.pagedBelow);
   return writer.finish();
 }
 
 function decodeSession(bytes: Uint8Array): Session {
   const reader = new ByteReader(bytes);
-  const lastActiveMs = reader.u48();
-  const quorumless = reader.bool();
-  const revived = reader.bool();
-  const answeredBelow = reader.varint();
-  const done = IntervalSet.decode(reader);
-  const promoted = IntervalSet.decode(reader);
-  const superseded = IntervalSet.decode(reader);
-  const results: Session['results'] = new Map();
-  for (let left = reader.count(2); left > 0; left--)
-    results.set(reader.varint(), { result: readResult(reader), saved: false });
-  return {
-    lastActiveMs,
-    quorumless,
-    revived,
-    answeredBelow,
-    done,
-    promoted,
-    superseded,
-    pagedBelow: reader.remaining > 0 ? reader.varint() : 0,
-    results,
-    dirty: false,
-  };
+  const session = emptySession(reader.u48());
+  session.quorumless = reader.bool();
+  session.revived = reader.bool();
+  session.answeredBelow = reader.varint();
+  session.done = IntervalSet.decode(reader);
+  session.promoted = IntervalSet.decode(reader);
+  session.superseded = IntervalSet.decode(reader);
+  for (let left = reader.count(2); left > 0; left--) session.results.set(reader.varint(), resultLayout.read(reader));
+  if (reader.remaining > 0) session.pagedBelow = reader.varint();
+  return session;
 }

@@ -4,24 +4,25 @@ import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
 import { commandBytes, decodeCommand, typeOf, type AnsweredCommand, type Command, type CommandId } from './command.ts';
-import { Copies } from './copies.ts';
-import type { ScannedRecord } from './deleted-ranges.ts';
-import { encodeChanges, type AppliedChange } from './feed.ts';
+import { Copies } from './promotion/copies.ts';
+import type { ScannedRecord } from './values/deleted-ranges.ts';
+import { encodeChanges, type AppliedChange } from './values/feed.ts';
 import { decodeHeader, emptyHeader, encodeHeader, ownerOf, type StateHeader } from './header.ts';
-import type { KeyRecord } from './key-record.ts';
-import { Leases } from './leases.ts';
-import { decodeConflict } from './ledger.ts';
+import { IdempotencyRecords } from './idempotency.ts';
+import type { KeyRecord } from './values/key-record.ts';
+import { Leases } from './leases/leases.ts';
+import { decodeConflict } from './values/ledger.ts';
 import type { Machine, Outcome, WriteType } from './machine.ts';
-import { Members } from './members.ts';
-import { Placement } from './placement.ts';
-import { Receipts, type WriteName } from './receipts.ts';
+import { Members } from './cluster/members.ts';
+import { Placement } from './cluster/placement.ts';
+import { Receipts, type WriteName } from './promotion/receipts.ts';
 import type { Recording } from './recording.ts';
-import { Regions } from './regions.ts';
+import { Regions } from './regions/regions.ts';
 import { isSmallResult, type CommandResult, type KeyedResult } from './result.ts';
 import { sessionBirthMs, Sessions, type Session } from './sessions.ts';
-import { Spanning } from './spanning.ts';
-import type { ConflictCount } from './losers.ts';
-import { Values } from './values.ts';
+import { Spanning } from './transactions/spanning.ts';
+import type { ConflictCount } from './values/losers.ts';
+import { Values } from './values/values.ts';
 import { isForOthers, wantedBy } from './wanted.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
 
@@ -50,6 +51,7 @@ export class StateMachine implements Machine {
   readonly keys: StateKeys;
   readonly header: StateHeader;
   readonly sessions: Sessions;
+  readonly idempotency: IdempotencyRecords;
   readonly leases: Leases;
   readonly members: Members;
   readonly placement: Placement;
@@ -79,6 +81,7 @@ export class StateMachine implements Machine {
     const owns = ownerOf(partition, this.header);
     this.owns = owns;
     this.sessions = new Sessions(this.keys, store, this.header.split.modulus > 0);
+    this.idempotency = new IdempotencyRecords(this.keys, store, this.header);
     this.leases = new Leases(this.keys, store, owns);
     this.members = new Members(this.keys, store);
     this.placement = new Placement(this.keys, store);
@@ -215,6 +218,7 @@ export class StateMachine implements Machine {
 
   #carryOut(command: Command): void {
     const type = typeOf(command);
+    if ('id' in command) this.values.history.note = command.id.note ?? null;
     if ('apply' in type) type.apply(this, command as Parameters<typeof type.apply>[1]);
     else this.#answer(command as AnsweredCommand, type);
   }
@@ -238,14 +242,21 @@ export class StateMachine implements Machine {
       return;
     }
     // What took effect now would be gone when the state is replaced; so it never does.
-    const result = this.header.reseeding === null ? withSubject(type.answer(this, command), command) : notApplied;
+    const result = this.header.reseeding === null ? withSubject(this.#resultOnce(command, type), command) : notApplied;
     this.sessions.finish(id.client, session, { sequence: id.sequence, result });
     results.push({ id, result });
   }
 
+  #resultOnce(command: AnsweredCommand, type: WriteType<AnsweredCommand>): CommandResult {
+    const { idempotency } = command.id;
+    return idempotency === undefined
+      ? type.answer(this, command)
+      : this.idempotency.once(idempotency, type.answer.bind(type, this, command));
+  }
+
   /** What a write came to that is done; null: its client has had the answer. */
   resultOf(session: Session, id: WriteName): CommandResult | null {
-    const owed = session.results.get(id.sequence)?.result;
+    const owed = session.results.get(id.sequence);
     if (owed !== undefined || !session.promoted.has(id.sequence)) return owed ?? null;
     const first = this.receipts.firstOf(id);
     return first === null ? null : { kind: 'promoted', stamp: first.receipt.stamp, dot: first.dot };

@@ -1,8 +1,8 @@
 import { dotToText } from '@skerry/crdt';
 import type { Command } from './command.ts';
-import { lockOfLease, touchOfLease, type Touch } from './locks.ts';
+import { lockOfLease, touchOfLease, type Touch } from './transactions/locks.ts';
 import type { Machine } from './machine.ts';
-import { partOf, textOfName, touchOfTxn } from './spanning-txn.ts';
+import { partOf, textOfName, touchOfTxn } from './transactions/spanning-txn.ts';
 
 /** A command that has to wait while others hold its keys. */
 export interface Wanted {
@@ -25,6 +25,7 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
       });
     case 'delete':
     case 'update':
+    case 'purge':
       return named(command, { writes: [command.key], reads: [] });
     case 'txn':
       return named(command, touchOfTxn(command));

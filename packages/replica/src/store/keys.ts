@@ -6,19 +6,25 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * | key | record |
  * | --- | --- |
  * | `m/node` | last dot and stamp of this replica |
+ * | `m/epoch` | once the region was recovered from a disaster: the epoch of its watch cursors |
  * | `m/features` | the features that members and other regions last announced |
+ * | `m/synchronized` | whether the region has synchronized with another one, as far as this node knows |
+ * | `m/history` | this node founded its region with history |
  * | `m/slices` | once a partition has split: which keys each has, as far as this node knows |
  * | `r/P/hard`, `r/P/log`, `r/P/gen`, `r/P/life` | raft's hard state; the point up to which the log was compacted; the active generation; how often the node began to leave the group |
  * | `l/P/INDEX` | log entry with its hash chain |
  * | `w/P/NUMBER` | pending writes that this node got in one turn |
- * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `t/PAGE` receipts, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out, `r/CLIENT/PAGE` old numbers of a session, `m` records that a split took away are still here |
+ * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `I/NAME` result by idempotency key, `J/TIME/NAME` its expiry, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `t/PAGE` receipts, `t/PAGE/k` their keys, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out, `r/CLIENT/PAGE` old numbers of a session, `H/REVISION` chunk of the history, `K/KEY\0REVISION` its index, `P/KEY` purge, `m` records that a split took away are still here |
  * | `j/NUMBER` | in folders of format 7 alone: changes of the applied state that are not in their place yet |
  *
  * A snapshot is received into the other generation and becomes the state by one write of `r/P/gen`.
  */
 export const nodeRecordKey = 'm/node';
+export const epochKey = 'm/epoch';
 export const featuresKey = 'm/features';
+export const synchronizedKey = 'm/synchronized';
 export const restoredKey = 'm/restored';
+export const historyDefaultKey = 'm/history';
 export const slicesKey = 'm/slices';
 
 export function hex(value: number, digits: number): string {
@@ -86,6 +92,7 @@ export interface StateKeys {
   readonly leaseKeysTo: (lease: string) => string;
   readonly leaseKey: (lease: string, key: string) => string;
   readonly receipts: (page: number) => string;
+  readonly receiptKeys: (page: number) => string;
   readonly alias: (replica: ReplicaId, sequence: number) => string;
   readonly conflict: (order: number) => string;
   readonly member: (node: NodeId) => string;
@@ -120,6 +127,7 @@ export function stateKeys(partition: PartitionId, generation: number): StateKeys
     leaseKeysTo: (lease) => `${base}q/${lease}0`,
     leaseKey: (lease, key) => `${base}q/${lease}/${key}`,
     receipts: (page) => `${base}t/${hex(page, 12)}`,
+    receiptKeys: (page) => `${base}t/${hex(page, 12)}/k`,
     alias: (replica, sequence) => `${base}a/${hex(replica, 12)}/${hex(sequence, 12)}`,
     conflict: (order) => `${base}o/${hex(order, 12)}`,
     member: (node) => `${base}n/${node}`,

@@ -37,6 +37,8 @@ export class OrderedMap<V> {
   readonly #indices: Map<string, Index> = new Map();
   /** Of all keys that were set; null: no range has gone over several. */
   #kinds: Set<string> | null = null;
+  /** Successive keys are mostly of one kind, and a text that is used again need not be hashed again. */
+  #lastKind = '';
 
   constructor(values: KeyTable<V> = new Map()) {
     this.#values = values;
@@ -97,7 +99,8 @@ export class OrderedMap<V> {
   }
 
   #added(key: string): void {
-    const kind = kindOf(key);
+    if (this.#lastKind.length < stateKindLength || !key.startsWith(this.#lastKind)) this.#lastKind = kindOf(key);
+    const kind = this.#lastKind;
     this.#kinds?.add(kind);
     const index = this.#indices.get(kind);
     if (index === undefined) return;

@@ -65,3 +65,19 @@ it('holds nothing in memory once all is durable', () => {
   store.durable(store.takeBatch()?.id ?? 0);
   expect(store.getHeld('s/a')).toBeUndefined();
 });
+
+it('an early write causes no batch, and goes with the next one that holds no earlier save', () => {
+  const store = new StagedStore(new MemoryStorage());
+  const nextBatch = (): string[] | undefined => store.takeBatch()?.writes.map(({ key }) => key);
+  store.defer('s/state', utf8Encode('x'));
+  store.deferEarly('s/first', utf8Encode('x'));
+  expect(nextBatch()).toBeUndefined();
+  store.put('l/1', utf8Encode('x'));
+  expect(nextBatch()).toEqual(['l/1', 's/first']);
+  expect(store.deferredBytes).toBe('s/state'.length + 1);
+  store.promoteDeferred();
+  store.deferEarly('s/second', utf8Encode('x'));
+  expect(nextBatch()).toEqual(['s/state']);
+  store.promoteDeferred();
+  expect(nextBatch()).toEqual(['s/second']);
+});

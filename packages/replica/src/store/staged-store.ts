@@ -1,4 +1,5 @@
 import { assert } from '@skerry/base';
+import { CacheBudget } from './cache-budget.ts';
 import { OrderedMap } from './ordered-map.ts';
 import type { StorageRange, StorageReader, StorageRecord, StorageSource, StorageWrite } from '../ports/storage.ts';
 import { scanOver } from './scan-over.ts';
@@ -10,6 +11,8 @@ interface Staged {
   readonly key: string;
   /** null: deleted. Made by the time it enters a batch, and unchanged until that is durable. */
   value: Uint8Array | null | Made;
+  /** Its share of {@link StagedStore.deferredBytes}. */
+  bytes: number;
   /** It is in no batch yet. */
   isDeferred: boolean;
   /** A later write of the key stands in the overlay. */
@@ -37,11 +40,18 @@ const madeBytes = 128;
 export class StagedStore implements StorageReader {
   /** What is durable, without the overlay. */
   readonly durableSource: StorageSource;
+  /** Shared by all caches of the records of this store. */
+  readonly cache: CacheBudget = new CacheBudget();
   readonly #overlay: OrderedMap<Staged> = new OrderedMap();
   /** What the next batch writes, in order. */
   #current: Staged[] = [];
   #deferred: Staged[] = [];
+  /** Deferred writes that may enter a batch before the others. */
+  #early: Staged[] = [];
+  /** The next batch has the deferred writes. */
+  #isSaving = false;
   #deferredBytes = 0;
+  #changedBytes = 0;
   /** Batches that were taken and are not durable, oldest first. */
   readonly #underWay: { readonly id: number; readonly writes: readonly Staged[] }[] = [];
   #nextBatch = 1;
@@ -81,16 +91,26 @@ export class StagedStore implements StorageReader {
   }
 
   defer(key: string, value: Uint8Array): void {
-    this.#defer(key, value, value.length);
+    this.#defer(key, value);
   }
 
   /** Like {@link defer}, of a value that changes more often than it is written: `make` is called when it is wanted. */
   deferMade(key: string, make: () => Uint8Array): void {
-    this.#defer(key, make, madeBytes);
+    this.#defer(key, make);
+  }
+
+  /**
+   * Like {@link defer}, of a new record that goes with the next batch, whatever causes that one. A stream of such records then does not
+   * make saves larger or more frequent. After a crash, or in a snapshot, they can be ahead of the applied index: their owner drops those.
+   */
+  deferEarly(key: string, value: Uint8Array): void {
+    this.#defer(key, value);
+    this.#changedBytes -= key.length + value.length;
+    this.#early.push(this.#overlay.get(key) as Staged);
   }
 
   deferDelete(key: string): void {
-    this.#defer(key, null, 0);
+    this.#defer(key, null);
   }
 
   /** Until the answer is called. */
@@ -109,16 +129,24 @@ export class StagedStore implements StorageReader {
     return this.#deferredBytes;
   }
 
+  /** Like {@link deferredBytes}, but with the values that were overwritten since. */
+  get changedBytes(): number {
+    return this.#changedBytes;
+  }
+
   /** Puts all deferred writes into the next batch. */
   promoteDeferred(): void {
     for (const staged of this.#deferred) {
-      if (staged.isOvertaken) continue;
+      if (staged.isOvertaken || !staged.isDeferred) continue;
       valueOf(staged);
       staged.isDeferred = false;
       this.#current.push(staged);
     }
+    this.#isSaving = this.#current.length > 0;
+    this.#early = [];
     this.#deferred = [];
     this.#deferredBytes = 0;
+    this.#changedBytes = 0;
   }
 
   /** True if {@link takeBatch} would give a batch. */
@@ -139,6 +167,9 @@ export class StagedStore implements StorageReader {
   /** The writes are of use until {@link durable} is told of the batch. */
   takeBatch(): { readonly id: number; readonly writes: readonly StorageWrite[] } | null {
     if (!this.hasBatch) return null;
+    // A batch with a save leaves exactly the state at its applied index.
+    if (!this.#isSaving && this.#early.length > 0) this.#promoteEarly();
+    this.#isSaving = false;
     const id = this.#nextBatch++;
     const writes = this.#current;
     this.#underWay.push({ id, writes });
@@ -162,16 +193,34 @@ export class StagedStore implements StorageReader {
     }
   }
 
-  #write(key: string, value: Uint8Array | null): void {
-    this.#current.push(this.#stage({ key, value, isDeferred: false, isOvertaken: false }, this.#overlay.get(key)));
+  #promoteEarly(): void {
+    for (const staged of this.#early) {
+      if (staged.isOvertaken || !staged.isDeferred) continue;
+      staged.isDeferred = false;
+      this.#deferredBytes -= staged.bytes;
+      this.#current.push(staged);
+    }
+    this.#early = [];
   }
 
-  #defer(key: string, value: Staged['value'], bytes: number): void {
-    this.#deferredBytes += key.length + bytes;
+  #write(key: string, value: Uint8Array | null): void {
+    const staged = { key, value, bytes: 0, isDeferred: false, isOvertaken: false };
+    this.#current.push(this.#stage(staged, this.#overlay.get(key)));
+  }
+
+  #defer(key: string, value: Staged['value']): void {
+    const bytes = key.length + bytesOf(value);
+    this.#deferredBytes += bytes;
+    this.#changedBytes += bytes;
     for (const { prefix, changed } of this.#followers) if (key.startsWith(prefix)) changed.add(key);
     const before = this.#overlay.get(key);
-    if (before?.isDeferred === true) before.value = value;
-    else this.#deferred.push(this.#stage({ key, value, isDeferred: true, isOvertaken: false }, before));
+    if (before?.isDeferred !== true) {
+      this.#deferred.push(this.#stage({ key, value, bytes, isDeferred: true, isOvertaken: false }, before));
+      return;
+    }
+    this.#deferredBytes -= before.bytes;
+    before.value = value;
+    before.bytes = bytes;
   }
 
   #stage(staged: Staged, before: Staged | undefined): Staged {
@@ -179,6 +228,10 @@ export class StagedStore implements StorageReader {
     this.#overlay.set(staged.key, staged);
     return staged;
   }
+}
+
+function bytesOf(value: Staged['value']): number {
+  return typeof value === 'function' ? madeBytes : (value?.length ?? 0);
 }
 
 function valueOf(staged: Staged): Uint8Array | null {

@@ -25,6 +25,8 @@ export interface RegionsOptions {
   readonly frameDelayMs?: number;
   /** What the nodes of a region understand; absent: all there is. Asked when they connect. */
   readonly featuresOf?: (region: RegionId) => readonly string[];
+  /** See `ReplicaOptions`. */
+  readonly history?: boolean;
   /** Regions that are configured at the start; the others know of nobody. */
   readonly joined?: number;
 }
@@ -78,6 +80,7 @@ export class RegionsWorld {
           partitionCount: options.partitionCount ?? 1,
           ...(options.replication === undefined ? {} : { replication: options.replication }),
           linkHasLog: options.linkHasLog ?? false,
+          history: options.history ?? false,
           timing: options.timing ?? {},
           limits: options.limits ?? {},
           featuresOf: () => options.featuresOf?.(region) ?? features,

@@ -25,7 +25,7 @@ import {
   type ReplicaTiming,
 } from '../turn/replica-api.ts';
 import { Replica } from '../replica.ts';
-import type { Answer, Causality, ControlOperation, Operation } from '@skerry/api';
+import type { After, Idempotency, Answer, Causality, ControlOperation, Operation, RegionCount } from '@skerry/api';
 
 interface Machine {
   readonly name: NodeId;
@@ -66,6 +66,8 @@ export interface WorldOptions {
   /** See `ReplicaOptions`; default: every node holds everything. */
   readonly replication?: number | null;
   readonly traitsOf?: (name: NodeId) => Pick<ReplicaOptions, 'zone' | 'weight' | 'replication'>;
+  /** See `ReplicaOptions`. */
+  readonly history?: boolean;
   /** Takes what a node wants its link to do. */
   readonly onLink?: (node: NodeId, effects: LinkEffects) => void;
 }
@@ -169,6 +171,7 @@ export class World {
         partitionCount: this.#options.partitionCount ?? 1,
         bootstrap: voters.includes(machine.name) && !join ? voters : null,
         isSoleVoter: alone,
+        history: this.#options.history ?? false,
         ...(restoredAs === undefined ? {} : { restoredAs: replicaId(restoredAs) }),
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),
         ...this.#options.traitsOf?.(machine.name),
@@ -285,12 +288,20 @@ export class World {
       sequence,
       retry = false,
       answeredBelow = 0,
+      regions,
+      after,
+      idempotency,
+      author,
     }: {
       timeoutMs?: number | null;
       client?: string;
       sequence?: number;
       retry?: boolean;
       answeredBelow?: number;
+      regions?: RegionCount;
+      after?: After;
+      idempotency?: Idempotency;
+      author?: string;
     } = {},
   ): Call {
     const handle = this.#nextHandle++;
@@ -302,7 +313,14 @@ export class World {
     const machine = this.#machine(name);
     this.replica(name).request(
       handle,
-      { operation, id: { client: id, sequence: next, answeredBelow, retry }, timeoutMs },
+      {
+        operation,
+        id: { client: id, sequence: next, answeredBelow, retry, idempotency },
+        timeoutMs,
+        ...(regions !== undefined && { regions }),
+        ...(after && { after }),
+        ...(author !== undefined && { author }),
+      },
       this.#now(machine),
     );
     return call;

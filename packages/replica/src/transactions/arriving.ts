@@ -1,8 +1,10 @@
-import type { ClientId, PartitionId } from '@skerry/base';
+import type { PartitionId, RegionId } from '@skerry/base';
+import { stampWallMsMax } from '@skerry/crdt';
 import { abroadFeature } from '../state/features.ts';
-import { idAt, planOf, type SpanningTxn } from '../state/spanning-txn.ts';
-import type { Whole } from '../state/whole.ts';
-import { ownClient } from '../writes/own-client.ts';
+import { isReplaced } from '../state/regions/ended-logs.ts';
+import { idAt, planOf, type SpanningTxn } from '../state/transactions/spanning-txn.ts';
+import type { Whole } from '../state/regions/whole.ts';
+import { OwnIds } from '../writes/own-client.ts';
 import type { Passing, Whereabouts } from './passing.ts';
 import type { Participant } from './spanning-calls.ts';
 import type { Slices } from '../turn/slices.ts';
@@ -16,8 +18,6 @@ const lateAfterMs = 10_000;
 /** Where it is not known here whether the others have their parts, they are asked soon, and then less and less often. */
 const askAgainMs = 20;
 const askAgainMsMax = 2_000;
-/** Sessions are forgotten when they are idle. */
-const clientMsMax = 3_600_000;
 
 interface Attempt {
   readonly sequence: number;
@@ -42,7 +42,8 @@ export class Arriving {
   readonly #places: Whereabouts;
   /** By the partition that is led here, and by name. */
   readonly #waiting: Map<PartitionId, Map<string, Waiting>> = new Map();
-  #client: { readonly id: ClientId; readonly bornMs: number } | null = null;
+  /** Supplies the client ID. The sequence numbers continue when it changes. */
+  readonly #ids: OwnIds;
   #sequence = 0;
   #lookedMs = Number.NEGATIVE_INFINITY;
 
@@ -50,6 +51,7 @@ export class Arriving {
     this.#partitions = partitions;
     this.#passing = passing;
     this.#places = places;
+    this.#ids = new OwnIds({ turn: (partitions[0] as Participant).turn });
   }
 
   flush(): void {
@@ -84,11 +86,12 @@ export class Arriving {
     }
   }
 
-  #try(partition: Participant, whole: Whole): void {
+  #try(partition: Participant, given: Whole): void {
+    const whole = mayLackParts(partition, given) ? withAllPartsRequired(given) : given;
     const { monoMs } = partition.turn.now;
     const all = this.#waiting.get(partition.id) ?? new Map<string, Waiting>();
     this.#waiting.set(partition.id, all);
-    const waiting = all.get(whole.name) ?? { whole, sinceMs: monoMs, attempt: null };
+    const waiting = all.get(whole.name) ?? { whole: given, sinceMs: monoMs, attempt: null };
     all.set(whole.name, waiting);
     const places = this.#partitionsOf(whole);
     if (
@@ -119,7 +122,7 @@ export class Arriving {
     );
     const home = (sorted[0] as (typeof sorted)[number]).place;
     const txn: SpanningTxn = {
-      id: { client: this.#clientId(), sequence: this.#sequence, answeredBelow: this.#oldest() },
+      id: { client: this.#ids.next().client, sequence: this.#sequence, answeredBelow: this.#oldest() },
       home,
       plan: planOf(places, this.#slices.roots),
       compares: [],
@@ -141,14 +144,6 @@ export class Arriving {
     return Math.min(this.#sequence, ...sequences);
   }
 
-  #clientId(): ClientId {
-    const { turn } = this.#partitions[0] as Participant;
-    const { monoMs } = turn.now;
-    if (this.#client === null || monoMs - this.#client.bornMs > clientMsMax)
-      this.#client = { id: ownClient(turn), bornMs: monoMs };
-    return this.#client.id;
-  }
-
   /** It lets the transaction in: the first that waits, as far as is known here. Those that exchanged states do not. */
   #firstOf(whole: Whole): PartitionId | undefined {
     const mayWait = (id: PartitionId): boolean =>
@@ -161,4 +156,28 @@ export class Arriving {
   #partitionsOf({ writes }: Whole): readonly PartitionId[] {
     return writes.map(({ key }) => this.#slices.partitionOf(key));
   }
+}
+
+/** True if the sender is lost, and no reachable region has applied the transaction. A region applies it only when it has all parts. */
+function mayLackParts({ state: { header, regions }, links: { heard } }: Participant, { name }: Whole): boolean {
+  const place = regions.arrivals.placeOf(name);
+  const sender = place === null ? undefined : header.origins.get(place.origin)?.region;
+  if (place === null || sender === undefined) return false;
+  const { origin, sequence } = place;
+  if (!regions.isEnded(origin, sender) && heard.isFresh(sender)) return false;
+  // A heartbeat that still names a replaced log is a late one, from disks that no longer exist.
+  const isLate = (region: RegionId): boolean =>
+    heard.of(region)?.heartbeat.origin === origin && isReplaced(origin, { header, region: regions.own });
+  return heard.regionsWith(origin, sequence).every((region) => regions.isOut(region) || isLate(region));
+}
+
+/**
+ * A newer value of a key normally stands in for a missing part. Once that part may be lost, applications go on here from the values that
+ * they see, and their writes must not reveal the other parts. No value is as new as this timestamp.
+ */
+function withAllPartsRequired({ name, writes }: Whole): Whole {
+  return {
+    name,
+    writes: writes.map(({ key, stamp }) => ({ key, deleted: false, stamp: { ...stamp, wallMs: stampWallMsMax } })),
+  };
 }

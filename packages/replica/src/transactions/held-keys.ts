@@ -1,4 +1,7 @@
 import type { PartitionCore } from '../group/core.ts';
+import type { WaitingRead } from '../group/reads.ts';
+
+type Source = Pick<PartitionCore, 'state'> & { linearize(read: WaitingRead): void };
 
 interface Wait {
   /** Transactions that may be about to change what is to be read. */
@@ -12,15 +15,20 @@ interface Wait {
  * answered, while this partition has not heard of that; so the read waits until it has ended here.
  */
 export class HeldKeys {
-  readonly #partition: Pick<PartitionCore, 'state'>;
+  readonly #partition: Source;
   #waits: Wait[] = [];
 
-  constructor(partition: Pick<PartitionCore, 'state'>) {
+  constructor(partition: Source) {
     this.#partition = partition;
   }
 
-  /** At once if nobody holds such a key. Who comes later does not matter: the read may come before. */
-  whenFree(isMeant: (key: string) => boolean, { run, isOpen }: Pick<Wait, 'run' | 'isOpen'>): void {
+  /** Runs a consistent read of some keys: once this node has applied what is committed now, and no transaction holds them. */
+  whenReadable(isMeant: (key: string) => boolean, wait: Omit<Wait, 'left'>): void {
+    this.#partition.linearize({ isOpen: wait.isOpen, serve: () => this.#whenFree(isMeant, wait) });
+  }
+
+  /** Later transactions do not matter, because the read can be ordered before them. */
+  #whenFree(isMeant: (key: string) => boolean, { run, isOpen }: Omit<Wait, 'left'>): void {
     const { spanning } = this.#partition.state;
     const left = spanning.prepared.size === 0 ? [] : spanning.writersOf(isMeant);
     if (left.length === 0) run();

@@ -2,7 +2,7 @@ import type { NodeId, PartitionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { Asking } from '../turn/asking.ts';
 import { commandBytes, type Command } from '../state/command.ts';
-import { idAt, participantsOf } from '../state/spanning-txn.ts';
+import { idAt, participantsOf } from '../state/transactions/spanning-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 
 /** Where the partitions are that are not here. */

@@ -13,7 +13,7 @@ const againMs = 50;
 /** One partition as a consistent read needs it. */
 export interface ReadParticipant extends Participant {
   readonly heldKeys: HeldKeys;
-  readonly links: { readonly agreements: Agreements };
+  readonly links: Participant['links'] & { readonly agreements: Agreements };
   linearize(read: WaitingRead): void;
 }
 
@@ -92,10 +92,7 @@ export class Resolved {
     const partition = this.#partitions[part.id] as ReadParticipant;
     const isOpen = (): boolean => late.asker.open && part.way === 'here';
     const run = (): void => this.#shown(late, part);
-    partition.linearize({
-      isOpen,
-      serve: () => partition.heldKeys.whenFree((key) => part.keys.has(key), { run, isOpen }),
-    });
+    partition.heldKeys.whenReadable((key) => part.keys.has(key), { run, isOpen });
   }
 
   #readElsewhere(late: Late, part: Part): void {

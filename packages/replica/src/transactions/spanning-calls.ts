@@ -1,8 +1,16 @@
 import type { PartitionId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
 import { abroadFeature, spanningFeature } from '../state/features.ts';
+import type { Heard } from '../regions/heard.ts';
 import type { OfflineCore } from '../offline/core.ts';
-import { idAt, participantsOf, partOf, textOfName, touchOfTxn, type SpanningTxn } from '../state/spanning-txn.ts';
+import {
+  idAt,
+  participantsOf,
+  partOf,
+  textOfName,
+  touchOfTxn,
+  type SpanningTxn,
+} from '../state/transactions/spanning-txn.ts';
 import { tell, type Asker, type WriteEnd } from '../writes/waiting-writes.ts';
 import type { Writes } from '../writes/writes.ts';
 import type { Passing, Whereabouts } from './passing.ts';
@@ -10,6 +18,7 @@ import type { Passing, Whereabouts } from './passing.ts';
 /** One partition as a transaction needs it. */
 export interface Participant extends OfflineCore {
   readonly writes: Writes;
+  readonly links: { readonly heard: Heard };
 }
 
 interface Submission {

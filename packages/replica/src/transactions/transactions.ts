@@ -1,9 +1,10 @@
 import type { PartitionId } from '@skerry/base';
 import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
+import { commandIdOf } from '../state/command-id.ts';
 import type { CommandId } from '../state/command.ts';
 import { abroadFeature, spanningFeature } from '../state/features.ts';
-import { planOf, type SpanningTxn } from '../state/spanning-txn.ts';
+import { planOf, type SpanningTxn } from '../state/transactions/spanning-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Asker } from '../writes/waiting-writes.ts';
@@ -74,7 +75,7 @@ export class Transactions {
   }
 
   /** The transaction if its keys lie in several partitions. */
-  #spanning(operation: ClientRequest['operation'], { client, sequence, answeredBelow }: WriteId): SpanningTxn | null {
+  #spanning(operation: ClientRequest['operation'], id: WriteId): SpanningTxn | null {
     if (operation.kind !== 'txn') return null;
     const { compares, then, otherwise } = operation;
     const { slices, options } = (this.#partitions[0] as ReadParticipant).turn;
@@ -83,7 +84,7 @@ export class Transactions {
     if (places.every((place) => place === home)) return null;
     const { txnReadBytesMax: readBytesMax } = options.limits;
     const plan = planOf(places, slices.roots);
-    return { id: { client, sequence, answeredBelow }, home, plan, compares, then, otherwise, places, readBytesMax };
+    return { id: commandIdOf(id), home, plan, compares, then, otherwise, places, readBytesMax };
   }
 
   #refusalOf(txn: SpanningTxn): Refusal | null {

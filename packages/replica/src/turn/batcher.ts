@@ -13,17 +13,13 @@ export interface Batching {
  * Every place where a replica holds work back to make batches, after Nagle (RFC 896). A batch costs turns, messages or syncs whatever is
  * in it; but what comes after a pause goes at once.
  */
-export const batchings: Readonly<
-  Record<'forward' | 'promotions' | 'entry' | 'save' | 'toRegion' | 'fromRegion', Batching>
-> = {
+export const batchings: Readonly<Record<'forward' | 'promotions' | 'entry' | 'toRegion' | 'fromRegion', Batching>> = {
   /** Consistent writes, from a follower to the leader, while others are not answered. */
   forward: { waitMsMax: 5, openMin: 8 },
   /** Pending writes, from their node to the leader, while others are not settled. */
   promotions: { waitMsMax: 25, countMax: 1_024, bytesMax: 512 * 1_024 },
   /** Commands, into one entry of the leader's log. */
   entry: { waitMsMax: 10, countMax: 256, openMin: 16 },
-  /** Applied state, into a batch for the disk: a restart replays the log for what is missing. */
-  save: { waitMsMax: 200, bytesMax: 1_024 * 1_024 },
   /** Entries of a region log, into one frame. */
   toRegion: { waitMsMax: 5, countMax: 64 },
   /** Entries that other regions sent, into one command. */

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter, type NodeId, type RegionId } from '@skerry/base';
+import type { NodeId, RegionId } from '@skerry/base';
 import { featuresOfEveryNode } from '../state/features.ts';
-import { count, list, map, node, record, region, text } from '../state/record.ts';
+import { count, list, map, node, record, region, text, decoded, encoded } from '../state/record.ts';
 import { featuresKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
@@ -22,9 +22,7 @@ export class KnownFeatures {
 
   constructor(store: StagedStore) {
     this.#store = store;
-    const stored = store.get(featuresKey);
-    this.#announced =
-      stored === undefined ? { members: new Map(), regions: new Map() } : layout.read(new ByteReader(stored));
+    this.#announced = decoded(layout, store.get(featuresKey)) ?? { members: new Map(), regions: new Map() };
   }
 
   ofMember(member: NodeId): readonly string[] {
@@ -57,8 +55,6 @@ export class KnownFeatures {
   }
 
   #save(): void {
-    const writer = new ByteWriter();
-    layout.write(writer, this.#announced);
-    this.#store.put(featuresKey, writer.finish());
+    this.#store.put(featuresKey, encoded(layout, this.#announced));
   }
 }

@@ -3,11 +3,11 @@ import type { LogBatch } from '../ports/link.ts';
 import type { LinkEffects } from './replica-api.ts';
 import { Pace } from './pace.ts';
 
+type Collected = { readonly [Name in keyof LinkEffects]: LinkEffects[Name][number][] };
+
 /** What the parts of a replica want the link to do, collected during a turn. */
 export class LinkOutbox {
-  #frames: { region: RegionId; frame: Uint8Array }[] = [];
-  #batches: LogBatch[] = [];
-  #subscriptions: LinkEffects['subscriptions'][number][] = [];
+  #effects: Collected | null = null;
   /** All partitions of a node share one line to each region. */
   readonly #paces: Map<RegionId, Pace> = new Map();
 
@@ -25,24 +25,25 @@ export class LinkOutbox {
   }
 
   send(region: RegionId, frame: Uint8Array): void {
-    this.#frames.push({ region, frame });
+    this.#collected.frames.push({ region, frame });
   }
 
   publish(batch: LogBatch): void {
-    this.#batches.push(batch);
+    this.#collected.batches.push(batch);
   }
 
   subscribe(subscription: LinkEffects['subscriptions'][number]): void {
-    this.#subscriptions.push(subscription);
+    this.#collected.subscriptions.push(subscription);
   }
 
   /** null: nothing. */
   take(): LinkEffects | null {
-    if (this.#frames.length === 0 && this.#batches.length === 0 && this.#subscriptions.length === 0) return null;
-    const effects = { frames: this.#frames, batches: this.#batches, subscriptions: this.#subscriptions };
-    this.#frames = [];
-    this.#batches = [];
-    this.#subscriptions = [];
+    const effects = this.#effects;
+    this.#effects = null;
     return effects;
+  }
+
+  get #collected(): Collected {
+    return (this.#effects ??= { frames: [], batches: [], subscriptions: [] });
   }
 }

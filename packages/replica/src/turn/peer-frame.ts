@@ -1,8 +1,8 @@
-import { ByteReader, ByteWriter, plainBytes, type ClientId } from '@skerry/base';
-import { decodeValue, encodeValue, type Value } from '@skerry/crdt';
+import { ByteReader, ByteWriter, plainBytes, Slab, type ClientId } from '@skerry/base';
+import type { Value } from '@skerry/crdt';
 import { decodeMessage, decodeSnapshotMeta, encodeMessage, encodeSnapshotMeta, type Message } from '@skerry/raft';
 import { decodeGossip, encodeGossip } from '../gossip/message.ts';
-import { decodePending, encodePending } from '../state/pending-write.ts';
+import { decodePending, encodePending } from '../state/promotion/pending-write.ts';
 import {
   bool,
   bytes,
@@ -17,10 +17,14 @@ import {
   text,
   union,
   valuesLayout,
+  decoded,
+  encoded,
+  keyValue,
   type Field,
 } from '../state/record.ts';
 import type { PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
+import { progressMessages } from './progress-message.ts';
 
 const message: Field<Message> = { write: encodeMessage, read: decodeMessage };
 const writes = list({ write: encodePending, read: decodePending });
@@ -30,12 +34,8 @@ const fromMinusOne: Field<number> = { write: (w, number) => w.varint(number + 1)
 
 /** A copy: whoever asked keeps it, while the message is a view of a frame. */
 const value: Field<Value> = {
-  write(w, given) {
-    const writer = new ByteWriter(128);
-    encodeValue(writer, given);
-    w.bytes(writer.finish());
-  },
-  read: (r) => decodeValue(new ByteReader(r.bytes().slice())),
+  write: (w, given) => w.bytes(encoded(keyValue, given, 128)),
+  read: (r) => decoded(keyValue, r.bytes()),
 };
 
 const layout: Field<readonly PeerMessage[]> = list(
@@ -71,16 +71,29 @@ const layout: Field<readonly PeerMessage[]> = list(
     leave: [17, { partition, life: count }],
     left: [18, { partition, life: count, term: count }],
     ...placementMessages,
+    ...progressMessages,
     settledAsk: [23, { partition, dots }],
     settled: [24, { partition, dots }],
+    epoch: [50, { epoch: count }],
     gossip: [25, { message: { write: encodeGossip, read: decodeGossip } }],
     unreached: [26, { members: list(node) }],
   }),
 );
 
+const slab = new Slab();
+
+/** An upper bound for entries and commands, so that they are copied only once, into the frame itself. */
+function payloadBytes(one: PeerMessage): number {
+  if (one.kind === 'forward') return one.commands.reduce((sum, { length }) => sum + length + 4, 0);
+  if ((one.kind !== 'raft' && one.kind !== 'raftOf') || one.message.kind !== 'append') return 0;
+  return one.message.entries.reduce((sum, { data }) => sum + data.length + 16, 0);
+}
+
 /** All messages of a turn for one peer. */
 export function encodePeerFrame(messages: readonly PeerMessage[]): Uint8Array {
-  const writer = new ByteWriter(512);
+  let bytes = 0;
+  for (const one of messages) bytes += 192 + payloadBytes(one);
+  const writer = new ByteWriter(bytes, slab);
   layout.write(writer, messages);
   return writer.finish();
 }

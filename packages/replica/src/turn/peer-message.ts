@@ -2,25 +2,14 @@ import type { ClientId, NodeId, PartitionId, RegionId } from '@skerry/base';
 import type { Dot, Value } from '@skerry/crdt';
 import type { Message, SnapshotMeta } from '@skerry/raft';
 import type { GossipMessage } from '../gossip/message.ts';
-import type { PendingWrite } from '../state/pending-write.ts';
+import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PlacementMessage } from './placement-message.ts';
+import type { ProgressMessage } from './progress-message.ts';
 
 /** What a partition takes itself: not of the node as such, and no read of a key. */
 export type PartitionMessage = Exclude<
-  PeerMessage,
-  {
-    kind:
-      | 'gossip'
-      | 'peerState'
-      | 'unreached'
-      | 'clockAsk'
-      | 'clock'
-      | 'view'
-      | 'viewAsk'
-      | 'read'
-      | 'readAsk'
-      | PlacementMessage['kind'];
-  }
+  Extract<PeerMessage, { partition: PartitionId }>,
+  { kind: 'view' | 'viewAsk' | 'read' | 'readAsk' | 'progress' }
 >;
 
 /** What the nodes of a region say to each other. All may be lost, repeated and, across connections, reordered. */
@@ -94,6 +83,8 @@ export type PeerMessage =
   | { readonly kind: 'clockAsk'; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'peerState'; readonly storageFull: boolean }
+  /** See `Epoch`. Only for peers that announce `epochFeature`. */
+  | { readonly kind: 'epoch'; readonly epoch: number }
   /** The members to which the sender has no connection. Only for peers that announce `unreachedFeature`. */
   | { readonly kind: 'unreached'; readonly members: readonly NodeId[] }
   | { readonly kind: 'gossip'; readonly message: GossipMessage }
@@ -101,6 +92,7 @@ export type PeerMessage =
   | { readonly kind: 'raftOf'; readonly partition: PartitionId; readonly life: number; readonly message: Message }
   | { readonly kind: 'leave'; readonly partition: PartitionId; readonly life: number }
   | { readonly kind: 'left'; readonly partition: PartitionId; readonly life: number; readonly term: number }
+  | ProgressMessage
   | PlacementMessage;
 
 /** Of a Raft group, whatever keys it has. All other messages name a slice in the place of a partition, see `numberOf`. */

@@ -35,6 +35,8 @@ export interface Effects {
   readonly batch: { readonly id: number; readonly writes: readonly StorageWrite[] } | null;
   readonly messages: ReadonlyMap<NodeId, readonly PeerMessage[]>;
   readonly answers: readonly { readonly handle: RequestHandle; readonly answer: NodeAnswer }[];
+  /** Requests that began to wait for other regions, which is no load on this node. `isServed`: only the response is left. */
+  readonly parked: readonly { readonly handle: RequestHandle; readonly isServed: boolean }[];
   /** The member directory, when it changed: whom to dial, what to tell clients. */
   readonly directory: readonly DirectoryEntry[] | null;
   /** What the link is to carry; null: nothing. */
@@ -87,8 +89,12 @@ export interface ReplicaOptions {
   readonly bootstrap: readonly NodeId[] | null;
   /** The other voters are given up: from now on this node is the only one, with what it has. Default false. */
   readonly isSoleVoter?: boolean;
+  /** The region is created again after its data was lost. Default false. */
+  readonly isNewRegion?: boolean;
   /** The storage is a backup, as are those of all nodes of the region: a name that no writer has had. Absent: it is none. */
   readonly restoredAs?: ReplicaId;
+  /** A region that this node founds records history from the start. Default false. */
+  readonly history?: boolean;
   /** What this node announces to the others. */
   readonly urls: { readonly peerUrl: string; readonly clientUrl: string; readonly adminUrl: string };
   /** The other regions known from configuration; more are added by command. */
@@ -133,6 +139,8 @@ export interface ReplicaTiming {
   readonly linkHeartbeatMs: number;
   /** Nothing came of a request to another region for this long: it is asked again, or another one is. */
   readonly linkRetryMs: number;
+  /** The longest TTL of a global lock. Changes of the voting regions are at least this far apart. */
+  readonly globalLockTtlMsMax: number;
   /** The copies of a node that has been away for longer are made anew on others. */
   readonly replaceAfterMs: number;
 }
@@ -161,6 +169,9 @@ export interface ReplicaLimits {
   readonly logKeepBytes: number;
   readonly ledgerCountMax: number;
   readonly ledgerAgeMs: number;
+  /** How long changes stay in the history, and its size over all partitions. */
+  readonly historyAgeMs: number;
+  readonly historyBytesMax: number;
   /** At least as many receipts are kept, in pages of 256. */
   readonly receiptCountMax: number;
   readonly snapshotChunkBytes: number;
@@ -188,6 +199,7 @@ export const defaultTiming: ReplicaTiming = {
   tombstoneKeepMs: 3_600_000,
   linkHeartbeatMs: 250,
   linkRetryMs: 1_000,
+  globalLockTtlMsMax: 15_000,
   replaceAfterMs: 300_000,
 };
 
@@ -207,6 +219,8 @@ export const defaultLimits: ReplicaLimits = {
   logKeepBytes: 32 * 1_024 * 1_024,
   ledgerCountMax: 10_000,
   ledgerAgeMs: 30 * 24 * 3_600_000,
+  historyAgeMs: 7 * 24 * 3_600_000,
+  historyBytesMax: 256 * 1_024 * 1_024,
   receiptCountMax: 100_000,
   snapshotChunkBytes: 256 * 1_024,
   watchersMax: 50_000,

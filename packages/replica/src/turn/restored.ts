@@ -1,4 +1,5 @@
-import { ByteReader, ByteWriter, replicaId, type PartitionId, type ReplicaId } from '@skerry/base';
+import type { PartitionId, ReplicaId } from '@skerry/base';
+import { decoded, encoded, count, record, list, replica } from '../state/record.ts';
 import { restoredKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
@@ -8,6 +9,11 @@ export interface LogOnDisk {
   readonly lastDot: number;
 }
 
+const layout = record<{ readonly writer: ReplicaId; readonly logs: readonly LogOnDisk[] }>({
+  writer: replica,
+  logs: list(record<LogOnDisk>({ origin: replica, lastDot: count })),
+});
+
 /**
  * What a node remembers of the last start at which it was told that its folder is a backup. It and its region had given more names than the
  * folder says, and other regions may have them: so the node writes under another name, and the logs of the backup go no further.
@@ -16,29 +22,34 @@ export class Restored {
   /** Under which this node numbers its quorum-less writes. */
   writer: ReplicaId;
   readonly #store: StagedStore;
-  /** By partition. */
-  #logs: readonly LogOnDisk[] = [];
+  /** By partition, followed by the logs that {@link applied} has found. */
+  #logs: readonly LogOnDisk[];
+  /** By partition: the Raft term of the backup. Later leaders have higher ones. */
+  #terms: readonly number[] = [];
 
-  constructor(replica: ReplicaId, store: StagedStore) {
+  constructor(own: ReplicaId, store: StagedStore) {
     this.#store = store;
-    this.writer = replica;
-    const record = store.get(restoredKey);
-    if (record === undefined) return;
-    const reader = new ByteReader(record);
-    this.writer = replicaId(reader.u48());
-    this.#logs = Array.from({ length: reader.count() }, () => ({
-      origin: replicaId(reader.u48()),
-      lastDot: reader.varint(),
-    }));
+    const stored = decoded(layout, store.get(restoredKey));
+    this.writer = stored?.writer ?? own;
+    this.#logs = stored?.logs ?? [];
   }
 
   /** The node is told so now. */
-  note(writer: ReplicaId, logs: readonly LogOnDisk[]): void {
+  note(writer: ReplicaId, logs: readonly LogOnDisk[], terms: readonly number[]): void {
     this.writer = writer;
+    this.#terms = terms;
+    this.#save(logs);
+  }
+
+  /** The backup's Raft log can be ahead of its saved state. A region log that those entries begin belongs to the backup too. */
+  applied(partition: PartitionId, { term, origin }: { readonly term: number; readonly origin: ReplicaId }): void {
+    if (term > (this.#terms[partition] ?? 0) || origin === 0 || this.has(origin)) return;
+    this.#save([...this.#logs, { origin, lastDot: 0 }]);
+  }
+
+  #save(logs: readonly LogOnDisk[]): void {
     this.#logs = logs;
-    const record = new ByteWriter().u48(writer).varint(logs.length);
-    for (const { origin, lastDot } of logs) record.u48(origin).varint(lastDot);
-    this.#store.put(restoredKey, record.finish());
+    this.#store.put(restoredKey, encoded(layout, { writer: this.writer, logs }));
   }
 
   /** True if the log is one of the backup. Both halves of a split go on with the log of the whole. */

@@ -1,6 +1,6 @@
-import { assert, ByteReader, ByteWriter, hashText, partitionId, type PartitionId } from '@skerry/base';
+import { assert, hashText, partitionId, type PartitionId } from '@skerry/base';
 import type { StorageReader } from '../ports/storage.ts';
-import { count, list, record } from '../state/record.ts';
+import { count, list, record, decoded, encoded } from '../state/record.ts';
 import { halvesOf, numberOf, sliceOf, type Slice } from '../state/slice.ts';
 import { slicesKey } from '../store/keys.ts';
 
@@ -14,8 +14,7 @@ const layout = record<Stored>({ roots: count, moduli: list(count), unharmed: lis
 
 /** With how many partitions the region began; null: this node knows of no split. */
 export function storedRoots(storage: StorageReader): number | null {
-  const found = storage.get(slicesKey);
-  return found === undefined ? null : layout.read(new ByteReader(found.slice())).roots;
+  return decoded(layout, storage.get(slicesKey))?.roots ?? null;
 }
 
 /** Which keys each partition has, as far as this node knows: partitions split one by one, and nodes hear of it one by one. */
@@ -28,8 +27,7 @@ export class Slices {
   readonly #unharmed: Set<number>;
 
   constructor(roots: number, storage: StorageReader) {
-    const found = storage.get(slicesKey);
-    const stored = found === undefined ? null : layout.read(new ByteReader(found.slice()));
+    const stored = decoded(layout, storage.get(slicesKey));
     this.roots = roots;
     this.#moduli = stored === null ? Array.from({ length: roots }, () => roots) : [...stored.moduli];
     this.#unharmed = new Set(stored?.unharmed);
@@ -100,8 +98,6 @@ export class Slices {
   }
 
   encode(): Uint8Array {
-    const writer = new ByteWriter();
-    layout.write(writer, { roots: this.roots, moduli: this.#moduli, unharmed: [...this.#unharmed] });
-    return writer.finish();
+    return encoded(layout, { roots: this.roots, moduli: this.#moduli, unharmed: [...this.#unharmed] });
   }
 }

@@ -1,8 +1,14 @@
-import { assert, Latency, type NodeId, type PartitionId } from '@skerry/base';
+import { assert, Latency, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
 import { Clocks } from './clocks.ts';
+import { Epoch } from './epoch.ts';
 import { isOfGroup, type PeerMessage } from './peer-message.ts';
 import type { Now, ReplicaOptions, RequestHandle } from './replica-api.ts';
 import type { Answer } from '@skerry/api';
+import type { RegionDirectoryEntry } from '../ports/link.ts';
+import type { RegionRecord } from '../state/regions/region-record.ts';
+import { revisionsFeature } from '../state/features.ts';
+import { noHistory, type HistoryFacts } from '../state/history/facts.ts';
+import { HistoryDefault } from './history-default.ts';
 import { KnownFeatures } from './known-features.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
@@ -30,7 +36,9 @@ export class Turn {
   readonly store: StagedStore;
   readonly slices: Slices;
   readonly restored: Restored;
+  readonly epoch: Epoch;
   readonly knownFeatures: KnownFeatures;
+  readonly historyDefault: HistoryDefault;
   now: Now;
   /** Asked between two pieces of work that can wait. False: the rest goes on in the next turn. */
   hasTime: () => boolean = () => true;
@@ -47,6 +55,8 @@ export class Turn {
   /** Peers that said their disk is full. */
   readonly peersFull: Set<NodeId> = new Set();
   storageFull = false;
+  /** False while this region may be a rebuilt one that lacks its data; see `admin/synchronization.ts`. */
+  isSynchronized = true;
   /** Records of snapshots, to other nodes. */
   snapshotBytesSent = 0;
   /** How often this node was elected, and how long its entries took to be applied since. */
@@ -67,6 +77,12 @@ export class Turn {
    * be fewer than `least`.
    */
   keepersOf: (partition: PartitionId, least: number) => Iterable<NodeId> = () => this.connected;
+  /** The members of this region with their addresses, which other regions are told. */
+  nodes: RegionDirectoryEntry['nodes'] = [];
+  /** The other regions as partition 0 records them. The other partitions follow it. */
+  regionRecords: () => ReadonlyMap<RegionId, RegionRecord> = () => new Map();
+  /** Whether the region records history, according to partition 0. The other partitions follow it. */
+  regionHistory: () => Readonly<Pick<HistoryFacts, 'generation' | 'isEnabled'>> = noHistory;
   /** The furthest of the partitions' cluster times, as this node knows them. */
   clusterMs: () => number = () => 0;
   #messages: Map<NodeId, PeerMessage[]> = new Map();
@@ -83,8 +99,21 @@ export class Turn {
     this.slices = new Slices(options.partitionCount, store);
     this.restored = new Restored(options.replica, store);
     this.knownFeatures = new KnownFeatures(store);
+    this.historyDefault = new HistoryDefault(options, store);
     this.now = now;
+    this.epoch = new Epoch(this);
     this.#deadlineSlot = this.#slotOf(now.monoMs);
+  }
+
+  /** False while a member may run a version without history. */
+  get mayUseHistory(): boolean {
+    return this.regionHistory().generation > 0 || this.regionKnows(revisionsFeature);
+  }
+
+  /** History is on, or the leaders of this new region are about to switch it on. */
+  get wantsHistory(): boolean {
+    const { generation, isEnabled } = this.regionHistory();
+    return generation > 0 ? isEnabled : this.historyDefault.isWanted && this.regionKnows(revisionsFeature);
   }
 
   send(to: NodeId, said: PeerMessage): void {

@@ -6,6 +6,7 @@ import {
   bytesIn,
   changeFields,
   leasesPerRequestMax,
+  messageBytesMax,
   type ControlOperation,
   type FieldKinds,
   type Operation,
@@ -13,7 +14,7 @@ import {
   type TxnOperation,
   type ValueChange,
 } from '@skerry/api';
-import { isVersion } from '../state/txn-layout.ts';
+import { isVersion } from '../state/transactions/txn-layout.ts';
 
 export interface Refusal {
   readonly code: ReplicaErrorCode;
@@ -22,8 +23,13 @@ export interface Refusal {
 
 /** Why `operation` cannot be served as it is; null: it can. */
 export function refusalOf(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
+  return ('message' in operation ? refusalOfMessage(operation.message) : null) ?? refusalOfFields(operation, limits);
+}
+
+function refusalOfFields(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
   switch (operation.kind) {
     case 'get':
+    case 'purge':
     case 'read':
     case 'delete':
       return refusalOfKey(operation.key, limits);
@@ -54,18 +60,14 @@ export function refusalOf(operation: Operation | ControlOperation, limits: Repli
     case 'leaseRevoke':
       return refusalOfKey(operation.key, limits) ?? refusalOfLease(operation.lease);
     case 'renewLeases':
-      if (operation.leases.length > leasesPerRequestMax)
-        return {
-          code: 'LIMIT_EXCEEDED',
-          detail: `one request can renew at most ${leasesPerRequestMax} leases, not ${operation.leases.length}`,
-        };
-      return (
-        refusalOfKey(operation.key, limits) ?? operation.leases.map(refusalOfLease).find((one) => one !== null) ?? null
-      );
+      return refusalOfRenewals(operation, limits);
     case 'txn':
       return refusalOfTxn(operation, limits);
     case 'list':
       return refusalOfList(operation, limits);
+    case 'history':
+    case 'range':
+      return refusalOfHistory(operation, limits);
     case 'watch':
       if (operation.prefix)
         return isWellFormed(operation.key)
@@ -81,7 +83,52 @@ export function refusalOf(operation: Operation | ControlOperation, limits: Repli
   }
 }
 
-function refusalOfList(operation: Extract<Operation, { kind: 'list' }>, limits: ReplicaLimits): Refusal | null {
+function refusalOfRenewals(
+  operation: Extract<ControlOperation, { kind: 'renewLeases' }>,
+  limits: ReplicaLimits,
+): Refusal | null {
+  if (operation.leases.length > leasesPerRequestMax)
+    return {
+      code: 'LIMIT_EXCEEDED',
+      detail: `one request can renew at most ${leasesPerRequestMax} leases, not ${operation.leases.length}`,
+    };
+  return (
+    refusalOfKey(operation.key, limits) ?? operation.leases.map(refusalOfLease).find((one) => one !== null) ?? null
+  );
+}
+
+function refusalOfMessage(message = ''): Refusal | null {
+  if (!isWellFormed(message)) return badRequest('the message contains a lone surrogate');
+  const bytes = utf8Length(message);
+  return badRequest(bytes > messageBytesMax ? `the message has ${bytes} bytes, the limit is ${messageBytesMax}` : null);
+}
+
+/** The latest time that a `Date` can hold. */
+const timeMsMax = 8.64e15;
+
+function refusalOfHistory(
+  operation: Extract<Operation, { kind: 'history' | 'range' }>,
+  limits: ReplicaLimits,
+): Refusal | null {
+  const { key, prefix, limit } = operation;
+  const isRange = operation.kind === 'range';
+  if (isRange && (operation.revision === undefined) === (operation.timeMs === undefined))
+    return badRequest('give either a revision or a time');
+  const numbers = isRange ? [operation.revision, operation.timeMs] : [operation.sinceMs];
+  if (!numbers.every((value = 0) => Number.isInteger(value) && value >= 0 && value <= timeMsMax))
+    return badRequest(`a revision or time must be an integer between 0 and ${timeMsMax}`);
+  const after = isRange ? operation.after : '';
+  const keys = [...(prefix && key === '' ? [] : [key]), ...(after === '' ? [] : [after])];
+  return (
+    keys.map((one) => refusalOfKey(one, limits)).find((one) => one !== null) ??
+    refusalOfList({ prefix: key, after, limit }, limits)
+  );
+}
+
+function refusalOfList(
+  operation: { readonly prefix: string; readonly after: string; readonly limit: number },
+  limits: ReplicaLimits,
+): Refusal | null {
   if (!isWellFormed(operation.prefix) || !isWellFormed(operation.after))
     return { code: 'KEY_NOT_UTF8', detail: 'prefix or after contains a lone surrogate' };
   if (!Number.isInteger(operation.limit) || operation.limit < 1 || operation.limit > limits.listLimitMax)

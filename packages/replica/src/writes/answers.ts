@@ -3,11 +3,23 @@ import { versionOf } from '../state/names.ts';
 import type { Answer, KeyAnswer, ReplicaErrorCode, ValueType, ValueView, WriteOperation } from '@skerry/api';
 import { subjectOf } from '../state/result.ts';
 import type { KeyedAnswer } from '../turn/replica-api.ts';
-import { viewOf } from '../state/view.ts';
+import { viewOf } from '../state/values/view.ts';
 import type { WriteEnd } from './waiting-writes.ts';
 
 export function errorAnswer(code: ReplicaErrorCode, detail: string): Answer {
   return { kind: 'error', code, detail };
+}
+
+/** The same as {@link readAnswer} with the replica's staleness. A register's response is built in one step, since local gets are hot. */
+export function localReadAnswer(value: Value | null, type: ValueType | null, stalenessMs: number | undefined): Answer {
+  if (stalenessMs !== undefined && type === null && value !== null && valueType(value) === 'register') {
+    const version = versionOf(valueStamp(value));
+    return { kind: 'key', valid: true, timeout: false, value: registerValue(value), version, stalenessMs };
+  }
+  const answer = readAnswer(value, type);
+  if (stalenessMs !== undefined && answer.kind === 'key')
+    (answer as { stalenessMs?: number }).stalenessMs = stalenessMs;
+  return answer;
 }
 
 /** The answer to a read of one key: as a register for `get`, which is told by `type` null. */
@@ -26,9 +38,23 @@ function shown(value: Value | null): { view?: ValueView } {
   return view === null ? {} : { view };
 }
 
-/** The read's deadline came first: what is there, marked as possibly older than what the session saw. */
+/** Marks a response that may be older than what the session has seen, unless it reveals nothing about the stored state. */
 export function behindOf(answer: Answer): Answer {
-  return answer.kind === 'key' ? { ...answer, behind: true } : answer;
+  switch (answer.kind) {
+    case 'key':
+      if (answer.timeout || (answer.outcome === 'applied' && answer.view === undefined)) return answer;
+      return { ...answer, behind: true };
+    case 'list':
+    case 'history':
+    case 'range':
+    case 'txn':
+      return answer.timeout ? answer : { ...answer, behind: true };
+    case 'conflicts':
+    case 'watch':
+      return { ...answer, behind: true };
+    default:
+      return answer;
+  }
 }
 
 export const timedOutRead: KeyAnswer = { kind: 'key', valid: false, timeout: true, value: null, version: null };
@@ -42,6 +68,11 @@ export function withSubject(answer: Answer, subject: string | null): Answer | Ke
 export const reusedId: Answer = errorAnswer(
   'SEQUENCE_ANSWERED',
   'the write ID belongs to a different write; use a new sequence number for each write',
+);
+
+export const keyReused: Answer = errorAnswer(
+  'IDEMPOTENCY_KEY_REUSED',
+  'this Idempotency-Key was already used with a different request for the same key; use a new one for each write',
 );
 
 /** True if `end` holds values that `operation` did not ask for. */
@@ -63,12 +94,8 @@ export function isOfOtherWrite(operation: WriteOperation, end: WriteEnd): boolea
   }
 }
 
-/** Forms the answer of a consistent write from how it ended. `ticket` names it for resolve. */
-export function writeAnswer(
-  operation: WriteOperation['kind'] | 'resolve',
-  ticket: () => string,
-  end: WriteEnd,
-): Answer {
+/** Forms the answer of a consistent write from how it ended. `ticket` names it for resolve, if it is undecided. */
+export function writeAnswer(operation: WriteOperation['kind'] | 'resolve', ticket: string, end: WriteEnd): Answer {
   switch (end.kind) {
     case 'timedOut':
     case 'notApplied':
@@ -78,8 +105,10 @@ export function writeAnswer(
         'OVERLOADED',
         'too many writes are queued at the leader; retry later, or raise limits.queuedBytesMax on the nodes',
       );
+    case 'keyReused':
+      return keyReused;
     case 'undecided':
-      return { ...withoutEffect(operation, 'undecided', true), ticket: ticket() } as Answer;
+      return { ...withoutEffect(operation, 'undecided', true), ticket } as Answer;
     case 'applied':
       return keyAnswer(end.stamp, 'applied');
     case 'updated':

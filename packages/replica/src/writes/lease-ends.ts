@@ -1,11 +1,13 @@
 import { ByteReader, clientId, type ClientId } from '@skerry/base';
 import { stampToText, valueStamp } from '@skerry/crdt';
+import { ExactDeletes } from './exact-deletes.ts';
 import { ownClient } from './own-client.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { sessionBirthMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
-import { orderIn } from '../state/lease-order.ts';
-import { noteMark } from '../state/leases.ts';
+import { touchOfLease } from '../state/transactions/locks.ts';
+import { orderIn } from '../state/leases/lease-order.ts';
+import { noteMark } from '../state/leases/leases.ts';
 
 /** Leases and keys that end in one turn: a few milliseconds of work. */
 const stepMax = 128;
@@ -29,6 +31,8 @@ interface Revocation {
  * Most keys of a lease that a client revokes may be deleted before the revocation itself enters the log. So a note comes first, which
  * is a lease, too: its name says who revokes what. The next leader finds it, and goes on, before it lets anybody hear that the
  * revocation is not applied.
+ *
+ * Where there are other regions, every lease ends here, because its keys need {@link ExactDeletes}.
  */
 export class LeaseEnds {
   readonly #partition: PartitionCore;
@@ -43,6 +47,7 @@ export class LeaseEnds {
   #isNew = false;
   #client: ClientId | null = null;
   #sequence = 0;
+  #deletes: ExactDeletes | null = null;
   /** Commands of the last step that are not applied. */
   #open = 0;
 
@@ -85,6 +90,7 @@ export class LeaseEnds {
     this.#revoked.clear();
     this.#notes.clear();
     this.#client = null;
+    this.#deletes = null;
     this.#open = 0;
   }
 
@@ -94,7 +100,7 @@ export class LeaseEnds {
     const due = leases.due(clusterMs, stepMax + 1);
     let work = due.length;
     for (const lease of due) if (work <= stepMax) work += leases.keysOf(lease, stepMax).length;
-    if (work <= stepMax) return false;
+    if (work <= stepMax && !this.#isReplicated) return false;
     // Where the log has no room for the fence, a renewal may still wait for it, too: the next tick tries again.
     if (!this.#propose((id) => ({ kind: 'fence', id }))) return true;
     this.#untilMs = clusterMs;
@@ -117,12 +123,13 @@ export class LeaseEnds {
         return true;
       }
       const keys = state.leases.keysOf(lease, 2 * stepMax).slice(stepMax);
-      for (const key of keys) this.#delete(key);
+      this.#deleteAll(keys);
       if (keys.length > 0) return true;
       this.#revoked.delete(lease);
     }
-    const due = this.#untilMs === null ? [] : state.leases.due(this.#untilMs, stepMax, this.#sinceMs);
-    this.#sinceMs = state.leases.find(due[0] ?? '')?.expiresMs ?? 0;
+    const over = this.#untilMs === null ? [] : state.leases.due(this.#untilMs, stepMax, this.#sinceMs);
+    this.#sinceMs = state.leases.find(over[0] ?? '')?.expiresMs ?? 0;
+    const due = over.filter((lease) => !this.#isLocked(lease));
     if (due.length === 0) this.#untilMs = null;
     let left = stepMax;
     for (const lease of due) {
@@ -133,7 +140,7 @@ export class LeaseEnds {
         left -= keys.length + 1;
         continue;
       }
-      for (const key of keys) this.#delete(key);
+      this.#deleteAll(keys);
       left = 0;
     }
     return this.isRunning;
@@ -171,9 +178,57 @@ export class LeaseEnds {
     return true;
   }
 
+  /**
+   * The deletes to put right before a revocation, in the same log entry. The revocation then finds only keys that were attached since.
+   * There are none unless the revocation is sure to take effect. `isFenced`: a fence for it is on its way, and may come first.
+   */
+  deletesBefore(revocation: Uint8Array, isFenced: boolean): Uint8Array[] {
+    if (!this.#isReplicated || isFenced) return [];
+    const { leases } = this.#partition.state;
+    const { id, lease } = decodeCommand(new ByteReader(revocation)) as Extract<Command, { kind: 'leaseRevoke' }>;
+    const found = leases.find(lease);
+    if (found === null || !this.#mayApply(id) || (orderIn(id) > 0 && orderIn(id) <= found.order)) return [];
+    // A client's revocation that waits for a transaction can still be fenced.
+    if (id.client !== this.#client && this.#isLocked(lease)) return [];
+    return leases.keysOf(lease, stepMax).flatMap((key) => this.#exactDelete(key) ?? []);
+  }
+
+  /** The last `count` of those deletes were not proposed. */
+  takeBack(count: number): void {
+    if (this.#deletes !== null) this.#deletes.sequence -= count;
+  }
+
+  /** A transaction holds one of its keys. The lease ends after that transaction. */
+  #isLocked(lease: string): boolean {
+    const { leases, spanning } = this.#partition.state;
+    return !spanning.isIdle && spanning.keepsOut(touchOfLease(leases, lease));
+  }
+
+  get #isReplicated(): boolean {
+    return this.#partition.state.header.regions.size > 0;
+  }
+
+  #exactDelete(key: string): Uint8Array | null {
+    const record = this.#partition.state.read(key);
+    this.#deletes ??= new ExactDeletes(this.#partition.turn);
+    return record === null ? null : this.#deletes.command(key, record.value);
+  }
+
+  #deleteAll(keys: readonly string[]): void {
+    if (!this.#isReplicated) return keys.forEach((key) => this.#delete(key));
+    for (const key of keys) {
+      const command = this.#exactDelete(key);
+      if (command !== null && !this.#partition.proposals.add(command, null)) this.takeBack(1);
+    }
+    // The next step begins when this is applied.
+    if (keys.length > 0) this.#propose((id) => ({ kind: 'fence', id }));
+  }
+
   /** False: a copy of what was applied, or was told not to be. By now the lease may be another one of the same name. */
-  #mayApply({ client, sequence }: CommandId): boolean {
-    const { header, sessions } = this.#partition.state;
+  #mayApply({ client, sequence, idempotency }: CommandId): boolean {
+    const { state } = this.#partition;
+    const { header, sessions } = state;
+    if (idempotency !== undefined && state.idempotency.find(idempotency) !== null) return false;
     const session = sessions.find(client);
     if (session === null) return sessionBirthMs(client) >= header.sessionHorizonMs;
     return !session.revived && !session.done.has(sequence) && sequence >= session.answeredBelow;

@@ -1,7 +1,7 @@
 import { defaultLimits, LimitError, prepareOperation, stampZero, type Value } from '@skerry/crdt';
 import type { ReplicaLimits, ReplicaOptions } from '../turn/replica-api.ts';
 import type { Answer, WriteOperation } from '@skerry/api';
-import { updateRequestOf } from '../state/write-request.ts';
+import { updateRequestOf } from '../state/values/write-request.ts';
 
 /** What a write would have made too large, by how much, and which setting allows more; the other limits of types are fixed. */
 export function limitDetail({ message, limit }: LimitError): string {

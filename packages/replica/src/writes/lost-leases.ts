@@ -1,21 +1,18 @@
-import { randomHex, replicaId, type ClientId, type ReplicaId } from '@skerry/base';
-import { prepareOperation, stampAfter, valueStamp, type Value } from '@skerry/crdt';
-import { ownClient } from './own-client.ts';
+import type { ReplicaId } from '@skerry/base';
+import type { Value } from '@skerry/crdt';
+import { ExactDeletes } from './exact-deletes.ts';
 import type { PartitionCore } from '../group/core.ts';
-import { commandBytes } from '../state/command.ts';
-import { bytesToDecode, viewKeyRecord } from '../state/key-record.ts';
-import { leasedBy } from '../state/lease-marks.ts';
+import { bytesToDecode, viewKeyRecord } from '../state/values/key-record.ts';
+import { leasedBy } from '../state/leases/lease-mark.ts';
 
 /** Records that one tick looks at, and keys that it ends: a few milliseconds at most. */
 const looksMax = 512;
 const endsMax = 64;
-
-/** Who ends keys: a client of its own, and writes of a replica that nobody else is. */
-interface Ender {
-  readonly client: ClientId;
-  readonly replica: ReplicaId;
-  sequence: number;
-}
+/**
+ * The votes of global locks (`recipes/src/global/keys.ts`), which only their own lease may end. Eviction is unilateral, so the evicted
+ * region may still vote, and a delete that reached it would let it vote for a second holder (I20).
+ */
+const globalVoteKey = /^skerry\/(?:lock|election)\/.*@global\/vote\//s;
 
 /**
  * Leader: deletes what hung on leases of a region that is out. An eviction alone says that a region is gone: one that is silent may
@@ -26,7 +23,7 @@ interface Ender {
  */
 export class LostLeases {
   readonly #partition: PartitionCore;
-  #ender: Ender | null = null;
+  #deletes: ExactDeletes | null = null;
   /** Of which logs all keys were looked at, or are being. */
   #looked = '';
   /** Where to go on looking; null: nowhere. */
@@ -44,7 +41,7 @@ export class LostLeases {
   elected(): void {
     this.#looked = '';
     this.#from = null;
-    this.#ender = null;
+    this.#deletes = null;
   }
 
   tick(): void {
@@ -70,7 +67,7 @@ export class LostLeases {
       if (bytesToDecode(record) === 0) {
         const { value } = viewKeyRecord(record);
         const key = place.slice(keys.userFrom.length);
-        const origin = leasedBy(key, value);
+        const origin = globalVoteKey.test(key) ? null : leasedBy(key, value);
         if (origin !== null && lost.has(origin) && (ends++ === endsMax || !this.#end(key, value))) return;
       }
       this.#from = `${place}\0`;
@@ -94,21 +91,10 @@ export class LostLeases {
 
   /** False: the log takes nothing now. */
   #end(key: string, value: Value): boolean {
-    const { turn, proposals } = this.#partition;
-    this.#ender ??= {
-      client: ownClient(turn),
-      replica: replicaId(Number.parseInt(randomHex(turn.options.random, 6), 16)),
-      sequence: 0,
-    };
-    const { client, replica } = this.#ender;
-    const sequence = this.#ender.sequence + 1;
-    const base = valueStamp(value);
-    const stamp = stampAfter(base, 0, replicaId(0));
-    const op = prepareOperation(value, { type: 'delete' }, { dot: { replica, sequence }, stamp });
-    if (op === null) return true;
-    const id = { client, sequence, answeredBelow: sequence };
-    if (!proposals.add(commandBytes({ kind: 'promote', id, write: { key, op, base } }), null)) return false;
-    this.#ender.sequence = sequence;
-    return true;
+    const deletes = (this.#deletes ??= new ExactDeletes(this.#partition.turn));
+    const command = deletes.command(key, value);
+    if (command === null || this.#partition.proposals.add(command, null)) return true;
+    deletes.sequence--;
+    return false;
   }
 }

@@ -1,14 +1,16 @@
 import { ByteReader, type ClientId, type NodeId, type ReplicaId } from '@skerry/base';
 import { BySequence } from '../turn/by-sequence.ts';
 import { Gathering } from './gathering.ts';
+import { HistoryUpkeep } from './history-upkeep.ts';
 import { LeaseEnds } from './lease-ends.ts';
 import { LostLeases } from './lost-leases.ts';
 import type { PartitionCore, ProposalQueue } from '../group/core.ts';
+import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
-import { Decoding, keysToDecode, readsToDecode } from '../state/decoding.ts';
-import { leaseMark, type Leased } from '../state/lease-mark.ts';
-import { isSameLeased, leasedIn } from '../state/lease-marks.ts';
-import { originOf } from '../state/region-log.ts';
+import { Decoding, deletesToDecode, keysToDecode, readsToDecode } from '../state/decoding.ts';
+import { leaseMark, type Leased } from '../state/leases/lease-mark.ts';
+import { isSameLeased, leasedIn } from '../state/leases/lease-marks.ts';
+import { originOf } from '../state/regions/region-log.ts';
 import { commandBytes, commandHead, decodeCommand, promotedDot, type Command } from '../state/command.ts';
 
 type Head = NonNullable<ReturnType<typeof commandHead>>;
@@ -33,6 +35,7 @@ interface Item {
 const expireEveryMs = 1_000;
 /** One command ends a limited number of records. While more are due, the next follows after this pause, which is left to clients. */
 const expireBacklogPauseMs = 20;
+const expirePostponedMsMax = 60_000;
 
 /** The leader's side of writing: packs the commands of a turn into as few log entries as the limits allow. */
 export class Proposals implements ProposalQueue {
@@ -44,10 +47,13 @@ export class Proposals implements ProposalQueue {
   #lastExpireMs = 0;
   /** When to continue with what the last `expire` command left; null: it left nothing. */
   #backlogAtMs: number | null = null;
+  /** Since when an `expire` command has been waiting for a moment at which no lease is due. */
+  #postponedMs: number | null = null;
   #outboxOperations = 0;
   readonly #gathering = new Gathering();
   readonly #lostLeases: LostLeases;
   readonly #leaseEnds: LeaseEnds;
+  readonly #history: HistoryUpkeep;
   /** Held back until the leases that they name are gone. They count in the outbox's bytes. */
   #heldBack: Item[] = [];
 
@@ -55,6 +61,7 @@ export class Proposals implements ProposalQueue {
     this.#partition = partition;
     this.#lostLeases = new LostLeases(partition);
     this.#leaseEnds = new LeaseEnds(partition);
+    this.#history = new HistoryUpkeep(partition, (command) => this.proposeTogether([command]));
   }
 
   /** True while something waits to be proposed, or is looked for. */
@@ -113,6 +120,7 @@ export class Proposals implements ProposalQueue {
     for (const command of commands) {
       if (command.kind === 'expire' && this.#isAnythingOver(state.header.clusterMs))
         this.#backlogAtMs = turn.now.monoMs + expireBacklogPauseMs;
+      if (command.kind === 'historySwitch' || command.kind === 'historyUpkeep') this.#history.applied();
       if (!('id' in command)) continue;
       this.#named.get(command.kind)?.delete(command.id);
       this.#leaseEnds.applied(command.id);
@@ -140,6 +148,7 @@ export class Proposals implements ProposalQueue {
     this.#outboxBytes = 0;
     this.#outboxOperations = 0;
     this.#backlogAtMs = null;
+    this.#postponedMs = null;
     this.#leaseEnds.stop();
     this.#named.clear();
     this.#gathering.reset();
@@ -148,6 +157,7 @@ export class Proposals implements ProposalQueue {
   /** Proposes what is in the outbox. What raft does not take now stays for a later turn. */
   propose(): void {
     const { raft, state, turn } = this.#partition;
+    if (this.#partition.isLeader) this.#history.proposeIfDue();
     const ends = this.#leaseEnds;
     if (ends.isNew && ends.catchUp()) this.#releaseFences();
     if (ends.isRunning && !ends.isNew && !ends.step()) this.#releaseHeldBack();
@@ -158,24 +168,38 @@ export class Proposals implements ProposalQueue {
       const commands: Uint8Array[] = [];
       let bytes = 0;
       let operations = 0;
+      let count = 0;
+      let deleteBytes = 0;
       const { leased } = this.#outbox[at] as Item;
       const decoding = new Decoding(state.values.records);
-      while (at + commands.length < this.#outbox.length && commands.length < batchCommandsMax) {
-        const item = this.#outbox[at + commands.length] as Item;
-        if (commands.length > 0 && bytes + item.command.length > batchBytesMax) break;
+      while (at + count < this.#outbox.length && commands.length < batchCommandsMax) {
+        const item = this.#outbox[at + count] as Item;
+        if (count > 0 && bytes + deleteBytes + item.command.length > batchBytesMax) break;
         if (!isSameLeased(item.leased, leased) || !decoding.hasRoomFor(item.keys, item.decodes)) break;
+        if (item.head?.kind === 'leaseRevoke') deleteBytes += this.#addDeletes(commands, item.command, item.head);
         commands.push(item.command);
+        count++;
         bytes += item.command.length;
         operations += item.operations;
       }
       const proposed = raft.propose(encodeBatch(this.#header(leased), commands));
-      if (!proposed.ok) break;
-      at += commands.length;
+      if (!proposed.ok) {
+        ends.takeBack(commands.length - count);
+        break;
+      }
+      at += count;
       this.#outboxBytes -= bytes;
       this.#outboxOperations -= operations;
       this.#gathering.proposed(proposed.index, operations, turn.now.monoMs);
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
+  }
+
+  /** Returns the bytes that it added. */
+  #addDeletes(commands: Uint8Array[], revocation: Uint8Array, head: Head): number {
+    const deletes = this.#leaseEnds.deletesBefore(revocation, this.#named.get('fence')?.get(head) === true);
+    commands.push(...deletes);
+    return deletes.reduce((sum, { length }) => sum + length, 0);
   }
 
   #releaseHeldBack(): void {
@@ -256,8 +280,27 @@ export class Proposals implements ProposalQueue {
     this.#lastExpireMs = turn.now.monoMs;
     this.#backlogAtMs = null;
     if (!leaseDue && !this.#isAnythingOver(this.clusterMs())) return;
-    if (leaseDue && this.#leaseEnds.begin(this.clusterMs())) return;
-    this.proposeOwn({ kind: 'expire', retention: this.#retention() });
+    const expire = { kind: 'expire', retention: this.#retention() } as const;
+    if (state.header.regions.size > 0) return this.#expireReplicated(expire);
+    if (!leaseDue || !this.#leaseEnds.begin(this.clusterMs())) this.proposeOwn(expire);
+  }
+
+  /**
+   * The `expire` command would end due leases with ordinary deletes, so it runs only while none is due, and in an entry that has the
+   * time of that check. If leases expire without a pause, it still has to run now and then for sessions and tombstones.
+   */
+  #expireReplicated(expire: Command): void {
+    const { state, turn } = this.#partition;
+    const clusterMs = this.clusterMs();
+    const isStarved = turn.now.monoMs - (this.#postponedMs ?? turn.now.monoMs) > expirePostponedMsMax;
+    if (state.leases.isAnyDue(clusterMs) && !isStarved) {
+      if (this.#isAnythingOver(clusterMs)) this.#postponedMs ??= turn.now.monoMs;
+      this.#leaseEnds.begin(clusterMs);
+      this.#backlogAtMs = this.#postponedMs;
+    } else {
+      this.#postponedMs = null;
+      this.proposeTogether([expire]);
+    }
   }
 
   #retention(): Extract<Command, { kind: 'expire' }>['retention'] {
@@ -277,6 +320,7 @@ export class Proposals implements ProposalQueue {
     const { limits, timing } = turn.options;
     const { conflicts } = state.header;
     return (
+      state.idempotency.isAnyDue(clusterMs) ||
       state.receipts.isOver(limits.receiptCountMax) ||
       conflicts.next - conflicts.first > limits.ledgerCountMax ||
       state.regions.canCollect(clusterMs - timing.tombstoneKeepMs) ||
@@ -289,6 +333,7 @@ export class Proposals implements ProposalQueue {
   #put(given: Omit<Item, 'head' | 'leased' | 'keys'>): boolean {
     const head = commandHead(given.command);
     if (head !== null && this.#named.get(head.kind)?.get(head) === true) return true;
+    if (head === null && needsSafeEviction(this.#partition, given.command)) this.proposeOwn({ kind: 'safeEviction' });
     const { reseeding, split } = this.#partition.state.header;
     if (head !== null && this.isLogOver) return false;
     // A split waits for the transactions that hold keys, and the new state for the split.
@@ -297,7 +342,12 @@ export class Proposals implements ProposalQueue {
     if (head !== null) this.#namedOf(head.kind).set(head, true);
     if (head?.kind === 'fence') this.#releaseRevocation(head);
     const keys = keysToDecode(given.command, head?.kind);
-    const decodes = given.decodes + readsToDecode(given.command, head?.kind, this.#partition.state.values.records);
+    const { records, history } = this.#partition.state.values;
+    const kept =
+      history.facts.isEnabled && keys.length > 0 && head?.kind !== 'update' && head?.kind !== 'promote'
+        ? deletesToDecode(keys, records)
+        : 0;
+    const decodes = given.decodes + readsToDecode(given.command, head?.kind, records) + kept;
     const { command, forward, from, write, operations } = given;
     const item = {
       command,

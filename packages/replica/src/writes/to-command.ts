@@ -1,6 +1,7 @@
-import type { WriteId, WriteOperation } from '@skerry/api';
+import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
+import { commandIdOf } from '../state/command-id.ts';
 import type { Command, CommandId } from '../state/command.ts';
-import { updateRequestOf } from '../state/write-request.ts';
+import { updateRequestOf } from '../state/values/write-request.ts';
 
 /** The keys that a write concerns, each once. */
 export function keysOf(operation: WriteOperation): string[] {
@@ -8,17 +9,24 @@ export function keysOf(operation: WriteOperation): string[] {
   return [...new Set([...operation.compares, ...operation.then, ...operation.otherwise].map(({ key }) => key))];
 }
 
+/** Adds the request's author and message, if it has either and can change a register. */
+export function withNote(id: WriteId, { operation, author }: ClientRequest): WriteId & CommandId {
+  const message = 'message' in operation ? operation.message : undefined;
+  if ((author === undefined && message === undefined) || !changingRegisters.has(operation.kind)) return id;
+  return { ...id, note: { author: author ?? null, message: message ?? null } };
+}
+
+const changingRegisters: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn']);
+
 /** null: it names a context that is none. */
-export function toCommand(
-  operation: WriteOperation,
-  { client, sequence, answeredBelow }: WriteId,
-): Extract<Command, { id: CommandId }> | null {
-  const id = { client, sequence, answeredBelow };
+export function toCommand(operation: WriteOperation, writeId: WriteId): Extract<Command, { id: CommandId }> | null {
+  const id = commandIdOf(writeId);
   switch (operation.kind) {
     case 'set':
       return { kind: 'set', id, key: operation.key, value: operation.value, lease: operation.lease ?? null };
     case 'delete':
-      return { kind: 'delete', id, key: operation.key };
+    case 'purge':
+      return { kind: operation.kind, id, key: operation.key };
     case 'update': {
       const request = updateRequestOf(operation.change);
       return request === null ? null : { kind: 'update', id, key: operation.key, request };

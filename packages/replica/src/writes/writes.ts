@@ -13,8 +13,14 @@ import {
 } from './waiting-writes.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';
 
-/** Runs `run` once the writes without quorum that this node holds of `keys` are promoted; `isOpen`: somebody still wants it. */
-export type AfterHeld = (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
+/** The quorum-less writes that this node holds. A consistent write waits until those of its keys are promoted. */
+export interface HeldWrites {
+  readonly isEmpty: () => boolean;
+  /** `isOpen`: somebody still wants `run` to be called. */
+  readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
+}
+
+const isClosed = ({ open }: Asker): boolean => !open;
 
 const checkEveryMs = 100;
 /** Bytes of commands on their way to the leader; the others wait here, where waiting costs nobody anything. */
@@ -29,16 +35,16 @@ export class Writes {
   readonly ownIds: OwnIds;
   readonly renewals: Renewals;
   readonly #partition: PartitionCore;
-  readonly #afterHeld: AfterHeld;
+  readonly #held: HeldWrites;
   readonly #waiting: WaitingWrites = new WaitingWrites();
   #fences: WaitingWrite[] = [];
   #lastCheckMs = 0;
   #forwards = 0;
   readonly #batcher: Batcher = new Batcher(batchings.forward);
 
-  constructor(partition: PartitionCore, afterHeld: AfterHeld) {
+  constructor(partition: PartitionCore, held: HeldWrites) {
     this.#partition = partition;
-    this.#afterHeld = afterHeld;
+    this.#held = held;
     this.ownIds = new OwnIds(partition);
     this.renewals = new Renewals(this.ownIds, (write) => this.submit(write));
   }
@@ -56,7 +62,7 @@ export class Writes {
     }
     let write = this.#waiting.find(id);
     const isRetry = retry || write?.retry === true;
-    if (write !== null && write.gated && write.askers.every((one) => !one.open)) {
+    if (write !== null && write.gated && write.askers.every(isClosed)) {
       // Nobody waited for it any more, so its gate may be forgotten.
       this.#waiting.remove(write);
       write = null;
@@ -75,20 +81,26 @@ export class Writes {
         fencing: false,
       };
       this.#waiting.add(write);
-      const gated = write;
-      this.#afterHeld(
-        keys,
-        () => {
-          gated.gated = false;
-          this.#waiting.enqueue(gated);
-        },
-        () => gated.askers.some((asker) => asker.open),
-      );
+      if (this.#held.isEmpty()) this.#release(write);
+      else this.#gate(write, keys);
     } else {
       write.askers.push(asker);
       write.retry = isRetry;
     }
     if (timeoutMs !== null) this.#giveUpAfter(write, asker, timeoutMs);
+  }
+
+  #gate(write: WaitingWrite, keys: readonly string[]): void {
+    this.#held.wait(
+      keys,
+      () => this.#release(write),
+      () => !write.askers.every(isClosed),
+    );
+  }
+
+  #release(write: WaitingWrite): void {
+    write.gated = false;
+    this.#waiting.enqueue(write);
   }
 
   /** Blocks until it is known what became of `id`: its fence goes into the log, and whichever is first decides. */
@@ -113,8 +125,7 @@ export class Writes {
 
   /** Nobody waits for these any more, and whoever comes with the same id may want something else. */
   dropUnwanted(): void {
-    for (const write of [...this.#waiting.all()])
-      if (write.askers.every(({ open }) => !open)) this.#waiting.remove(write);
+    for (const write of [...this.#waiting.all()]) if (write.askers.every(isClosed)) this.#waiting.remove(write);
   }
 
   /** The receiver of a forward did not take these. */
@@ -154,7 +165,7 @@ export class Writes {
     const { turn, proposals, isLeader } = this.#partition;
     const number = ++this.#forwards;
     for (const write of this.#waiting.takeQueue()) {
-      if (write.fencing && write.sends === 0 && write.askers.every((asker) => !asker.open)) continue;
+      if (write.fencing && write.sends === 0 && write.askers.every(isClosed)) continue;
       if (!this.#waiting.launch(write, bytesInFlightMax)) {
         this.#waiting.enqueue(write);
         continue;
@@ -186,7 +197,7 @@ export class Writes {
     const before = turn.now.monoMs - turn.options.timing.forwardRetryMs;
     for (const write of [...this.#waiting.all()]) {
       // Nobody waits any more. What was sent may still be applied; what was not, will not be.
-      if (write.askers.every((asker) => !asker.open)) {
+      if (write.askers.every(isClosed)) {
         this.#waiting.remove(write);
         continue;
       }
@@ -238,7 +249,7 @@ export class Writes {
       turn.at(turn.now.monoMs + fenceGraceMs, () => {
         if (!asker.open) return;
         tell(asker, { kind: 'undecided' });
-        if (write.askers.every((other) => !other.open)) this.#waiting.remove(write);
+        if (write.askers.every(isClosed)) this.#waiting.remove(write);
       });
     });
   }

@@ -91,6 +91,30 @@ describe('the audit log', () => {
     expect(await audited(() => app.ask(setOf('sec', 'x')))).toEqual([]);
   });
 
+  test.each([
+    ['GET /v1/kv/secrets/db', ['secrets/db']],
+    ['PUT /v1/kv/secrets%2Fdb', ['secrets/db']],
+    ['GET /v1/kv', ['']],
+    ['GET /v1/watch?key=secrets/db', ['secrets/db']],
+    ['GET /v1/kv/secrets', []],
+    ['GET /v1/status', []],
+  ])('names the audited keys of %s without a valid token', async (request, keys) => {
+    const lines = await audited(() => secure.http(request, { token: 'wrong' }));
+    expect(lines).toMatchObject(keys.map((key) => ({ keys: [key], refused: containing('UNAUTHENTICATED') })));
+  });
+
+  test('shows which revocation deleted an audited key', async () => {
+    const lines = await audited(async () => {
+      await app.ask({ kind: 'leaseGrant', key: 'plain', lease: 'worker', ttlMs: 60_000 });
+      await app.ask(setOf('secrets/leased', 'x', 'worker'));
+      await app.ask({ kind: 'leaseRevoke', key: 'plain', lease: 'worker' });
+    });
+    expect(lines).toMatchObject([
+      { what: 'set', keys: ['secrets/leased'], lease: 'worker' },
+      { what: 'leaseRevoke', lease: 'worker' },
+    ]);
+  });
+
   test('names every audited key of a large transaction', async () => {
     const keys = Array.from({ length: 20 }, (_, at) => `secrets/${at}`);
     const then = keys.map((key) => ({ kind: 'get', key }) as const);

@@ -19,6 +19,8 @@ const actions: Readonly<Record<string, string>> = {
   'POST /nodes/*': 'backup',
 };
 
+const keyless = /^\/(openapi|v1\/(access|receipts|tickets|regions|status))/;
+
 const detailLengthMax = 1_024;
 
 const recorded = new WeakSet<IncomingMessage>();
@@ -44,6 +46,18 @@ export function auditRoutes(app: FastifyInstance, audit: Audit, path: string): v
   app.addHook('onSend', async (request, reply, payload) => {
     if (reply.statusCode < 400) record(request, {});
     return payload;
+  });
+}
+
+/** A key request without a valid token is rejected before it becomes an operation, so it is recorded here. */
+export function auditUnauthenticated(app: FastifyInstance, audit: Audit): void {
+  app.addHook('onError', async ({ method, raw, params, query, routeOptions: { url = '' } }, _reply, error) => {
+    if (!(error instanceof HttpError) || error.problem.code !== 'UNAUTHENTICATED' || keyless.test(url)) return;
+    const { key, prefix = '' } = query as Readonly<Record<string, unknown>>;
+    const single = (params as Readonly<Record<string, unknown>>)['*'] ?? key;
+    const named = String(single ?? prefix).slice(0, detailLengthMax);
+    if (audit.covers(named, single === undefined))
+      audit.tell(senderOf(raw), `${method} ${url}`, { keys: [named], refused: error.message });
   });
 }
 

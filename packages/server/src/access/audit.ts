@@ -31,10 +31,17 @@ export class Audit {
       if (refused !== null) this.tell(who, kind, { ...details, refused });
       return;
     }
+    // A purge destroys evidence, so it is recorded for every key.
+    if (operation.kind === 'purge') return this.tell(who, operation.kind, { keys: [operation.key], refused });
     if (this.#prefixes.length === 0) return;
-    const keys = keysNamedBy(operation).filter((key) => this.#isAudited(key, operation));
+    // A revocation deletes the lease's keys without naming them. The lines that attached them name the lease.
+    const lease = 'lease' in operation ? { lease: operation.lease } : {};
+    if (operation.kind === 'leaseRevoke')
+      return this.tell(who, operation.kind, { keys: [operation.key], ...lease, refused });
+    const isRange = 'prefix' in operation && operation.prefix !== false;
+    const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
     for (let at = 0; at < keys.length; at += keysPerLine)
-      this.tell(who, operation.kind, { keys: keys.slice(at, at + keysPerLine), refused });
+      this.tell(who, operation.kind, { keys: keys.slice(at, at + keysPerLine), ...lease, refused });
   }
 
   /** Records the result of an administrative request. `answer` null: the caller left before there was one. */
@@ -52,9 +59,8 @@ export class Audit {
     this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
   }
 
-  /** A read of a shorter prefix also returns audited keys. */
-  #isAudited(key: string, operation: Operation): boolean {
-    const isRange = 'prefix' in operation && operation.prefix !== false;
+  /** Whether calls on this key are recorded. A read of a shorter prefix also returns audited keys. */
+  covers(key: string, isRange: boolean): boolean {
     return this.#prefixes.some((prefix) => key.startsWith(prefix) || (isRange && prefix.startsWith(key)));
   }
 }

@@ -31,11 +31,13 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   switch (operation.kind) {
     case 'get':
     case 'read':
-      return named(request, rights, [['read', operation.key]]);
+      return rights.may('read', operation.key) ? pass(request) : refuse('read', operation.key);
     case 'set':
     case 'delete':
     case 'update':
-      return hiding(named(request, rights, [['write', operation.key]]), rights.may('read', operation.key));
+      if (!rights.may('write', operation.key)) return refuse('write', operation.key);
+      // A caller that may write but not read must not learn the resulting value.
+      return pass(request, rights.may('read', operation.key) ? null : withoutValue);
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'renewLeases':
@@ -58,18 +60,30 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
       // What is allowed may change while it is open, but where there are no rules.
       return { kind: 'pass', request, show: rights === allRights && isOthers(operation.key) ? null : showWatch };
     case 'conflicts':
-      return { kind: 'pass', request, show: showConflicts };
+      return { kind: 'pass', request, show: showReadable };
+    case 'history':
+      return operation.prefix ? pass(request, showReadable) : named(request, rights, [['read', operation.key]]);
+    // Rules for a prefix cover all keys under it. A diff or rollback that silently left out some keys would mislead.
+    case 'range':
+      return named(request, rights, [['read', operation.key]]);
+    case 'purge':
+      return named(request, rights, [['write', operation.key]]);
     case 'receipt':
     case 'resolve':
       return { kind: 'pass', request, show: showOutcome };
     case 'status':
     case 'regions':
+    case 'voters':
+    case 'replicated':
+    case 'historyStatus':
       return { kind: 'pass', request, show: null };
     case 'transferLeadership':
     case 'changeMembers':
     case 'addRegion':
     case 'evictRegion':
+    case 'forceVoters':
     case 'splitPartitions':
+    case 'setHistory':
       if (rights.mayOperate) return { kind: 'pass', request, show: null };
       return { kind: 'refuse', why: needsOperate };
   }
@@ -77,17 +91,18 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
 
 function named(request: ClientRequest, rights: Rights, wanted: readonly (readonly [AccessAction, string])[]): Decision {
   const missing = wanted.find(([action, key]) => !rights.may(action, key));
-  if (missing === undefined) return { kind: 'pass', request, show: null };
-  const [action, key] = missing;
+  return missing === undefined ? pass(request) : refuse(...missing);
+}
+
+function pass(request: ClientRequest, show: Show | null = null): Decision {
+  return { kind: 'pass', request, show };
+}
+
+function refuse(action: AccessAction, key: string): Decision {
   const why = isOwnKey(key)
     ? 'system keys can be changed only with `skerry access`'
     : `no access rule allows this caller to ${action} ${JSON.stringify(key)}`;
   return { kind: 'refuse', why };
-}
-
-/** Who may write and not read learns nothing of what the write led to. */
-function hiding(decision: Decision, mayRead: boolean): Decision {
-  return decision.kind !== 'pass' || mayRead ? decision : { ...decision, show: withoutValue };
 }
 
 function withoutValue(answer: NodeAnswer): NodeAnswer {
@@ -101,7 +116,9 @@ const administration: ReadonlySet<Operation['kind']> = new Set([
   'changeMembers',
   'addRegion',
   'evictRegion',
+  'forceVoters',
   'splitPartitions',
+  'setHistory',
 ]);
 
 export function isAdministration({ kind }: Operation): boolean {
@@ -132,14 +149,16 @@ const showWatch: Show = (answer, rights) => {
   if (answer.kind !== 'watch') return answer;
   const events = answer.events.filter(({ key }) => rights.may('watch', key));
   if (events.length === answer.events.length) return answer;
-  // Of the current state each page is waited for, empty or not.
-  return events.length === 0 && answer.reset === undefined && answer.more !== true ? null : { ...answer, events };
+  // The next page of a state or a backlog waits for this one, and `behind` is news even without events.
+  const isNeeded = events.length > 0 || answer.reset !== undefined || answer.more === true || answer.behind === true;
+  return isNeeded ? { ...answer, events } : null;
 };
 
-const showConflicts: Show = (answer, rights) =>
-  answer.kind === 'conflicts'
-    ? { ...answer, entries: answer.entries.filter(({ key }) => rights.may('read', key)) }
-    : answer;
+const showReadable: Show = (answer, rights) => {
+  const isReadable = ({ key }: { readonly key: string }): boolean => rights.may('read', key);
+  if (answer.kind === 'history') return { ...answer, entries: answer.entries.filter(isReadable) };
+  return answer.kind === 'conflicts' ? { ...answer, entries: answer.entries.filter(isReadable) } : answer;
+};
 
 /** In `next` of a page, behind all keys of the system: the next page begins with the prefix that follows. No key looks so. */
 const jump = `${ownPrefix}~`;

@@ -71,6 +71,6 @@ export class AccessFeed implements RequestOwner {
     this.stop();
     this.#keys = new Set();
     const operation = { kind: 'watch', key: accessPrefix, prefix: true, cursor: '' } as const;
-    this.#handle = this.#requests.open(this, 0, { operation, timeoutMs: null }, null);
+    this.#handle = this.#requests.open(this, { operation, timeoutMs: null }, null);
   }
 }

@@ -37,19 +37,30 @@ export function judge(request: ClientRequest, caller: Caller, access: RequestAcc
     return { answer: { kind: 'error', code: 'UNAUTHENTICATED', detail } };
   }
   // Whoever asks for what it may not have asks, too.
-  const tooMuch = count(request, caller, nowMs());
+  const tooMuch = count(request, caller, nowMs);
   if (tooMuch !== null) {
     audit?.note(caller.name, request, tooMuch);
     return { answer: { kind: 'error', code: 'RATE_LIMITED', detail: `${caller.name}: ${tooMuch}` } };
   }
   const isRecorded = request.operation.kind === 'leaseGrant' && access.isOn === true;
-  const decision = decide(isRecorded ? withGrantRecord(request) : request, rights);
-  const queries = decision.kind === 'pass' ? leaseQueries(request, rights) : [];
-  if (decision.kind !== 'pass' || queries.length === 0) return announce(decision, { request, caller, audit });
+  const author = request.id === undefined ? null : (caller.author ?? null);
+  const signed = author === null ? request : { ...request, author };
+  const decision = decide(isRecorded ? withGrantRecord(signed) : signed, rights);
+  const queries = decision.kind === 'pass' ? leaseQueries(request, rights) : null;
+  if (decision.kind === 'pass' && queries !== null) return inquire(decision, queries, { request, caller, audit });
+  return announce(decision, { request, caller, audit });
+}
+
+function inquire(
+  decision: Extract<Decision, { kind: 'pass' }>,
+  queries: readonly ClientRequest[],
+  asked: Asked,
+): Inquiry {
+  const { caller } = asked;
   const conclude = (answers: readonly Answer[]): Judgement => {
     const final = decideLeases(decision.request, answers, caller.rights() ?? noRights);
     const shown = final.kind === 'pass' ? { ...final, show: final.show ?? decision.show } : final;
-    return announce(shown, { request, caller, audit });
+    return announce(shown, asked);
   };
   return { queries, conclude };
 }
@@ -59,14 +70,13 @@ export function authorize(request: ClientRequest, caller: Caller, { audit }: Req
   return announce(decide(request, caller.rights() ?? noRights), { request, caller, audit });
 }
 
-function announce(
-  decision: Decision,
-  {
-    request,
-    caller,
-    audit,
-  }: { readonly request: ClientRequest; readonly caller: Caller; readonly audit: Audit | null },
-): Judgement {
+interface Asked {
+  readonly request: ClientRequest;
+  readonly caller: Caller;
+  readonly audit: Audit | null;
+}
+
+function announce(decision: Decision, { request, caller, audit }: Asked): Judgement {
   audit?.note(caller.name, request, decision.kind === 'refuse' ? decision.why : null);
   if (decision.kind !== 'refuse') return decision;
   return { answer: { kind: 'error', code: 'FORBIDDEN', detail: `${caller.name}: ${decision.why}` } };
@@ -76,13 +86,15 @@ const neverTooMuch: ReadonlySet<ClientRequest['operation']['kind']> = new Set([
   'leaseKeepAlive',
   'leaseRevoke',
   'renewLeases',
+  // The holder of a global lock reads the voters with each renewal.
+  'voters',
 ]);
 
 /** Why the request comes too early; null: it does not. */
-function count({ operation }: ClientRequest, caller: Caller, nowMs: number): string | null {
+function count({ operation }: ClientRequest, caller: Caller, nowMs: () => number): string | null {
   const meter = caller.meter();
   if (meter === null) return null;
   // Whoever asks too much does not lose its locks for it.
   const always = neverTooMuch.has(operation.kind);
-  return meter.enter(meter.countsBytes ? bytesIn(operation) : 0, nowMs, { always });
+  return meter.enter(meter.countsBytes ? bytesIn(operation) : 0, nowMs(), { always });
 }

@@ -31,12 +31,15 @@ const key = 'secret/password';
 const secret = 'correct-horse-battery';
 const lease = 'admin-lease';
 const own = 'shop/own';
+const leaseHandle = `${lease}~${Buffer.from(own).toString('base64url')}`;
 const value = utf8Encode('changed');
 
 type Row = readonly [expected: string, operation: Operation | ((handles: Handles) => Operation)];
 
 const txn = { kind: 'txn', compares: [], then: [], otherwise: [] } as const;
 const list = { kind: 'list', after: '', limit: 100, consistent: true, keysOnly: false } as const;
+const past = { limit: 100, consistent: true } as const;
+const range = { ...past, kind: 'range', after: '', changedOnly: true, timeMs: 0 } as const;
 
 /** `expected` is a pattern for the error code or the kind of the answer. */
 const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
@@ -52,6 +55,18 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
     ['list', { ...list, prefix: '\u0000skerry/' }],
   ],
   conflicts: [['conflicts', { kind: 'conflicts', prefix: '', limit: 100 }]],
+  history: [
+    ['FORBIDDEN', { ...past, kind: 'history', key, prefix: false }],
+    ['history', { ...past, kind: 'history', key: '', prefix: true }],
+    ['history', { ...past, kind: 'history', key: '', prefix: true, limit: 1 }],
+  ],
+  range: [
+    ['FORBIDDEN', { ...range, key, prefix: false }],
+    ['FORBIDDEN', { ...range, key: '', prefix: true }],
+  ],
+  purge: [['FORBIDDEN', { kind: 'purge', key }]],
+  historyStatus: [['historyStatus', { kind: 'historyStatus' }]],
+  setHistory: [['FORBIDDEN', { kind: 'setHistory', enabled: false }]],
   set: [
     ['FORBIDDEN', setOf(key, 'changed')],
     ['FORBIDDEN', { kind: 'set', key, value, consistent: false }],
@@ -86,6 +101,9 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
   ],
   status: [['status', { kind: 'status' }]],
   regions: [['regions', { kind: 'regions' }]],
+  voters: [['voters', { kind: 'voters' }]],
+  replicated: [['replicated', { kind: 'replicated' }]],
+  forceVoters: [['FORBIDDEN', { kind: 'forceVoters', region: regionId('south'), voting: false }]],
   transferLeadership: [['FORBIDDEN', { kind: 'transferLeadership', partition: null, to: null }]],
   changeMembers: [['FORBIDDEN', { kind: 'changeMembers', add: [], remove: [nodeId('a')] }]],
   splitPartitions: [['FORBIDDEN', { kind: 'splitPartitions', count: 2 }]],
@@ -123,6 +141,16 @@ const routes: Readonly<Record<string, Route>> = {
       [`${method.toUpperCase()} /v1/${path}/*`, { status: 403, rest: key, body: changes[path] ?? {} }],
     ]),
   ),
+  'PATCH /v1/doc/*': { status: 403, rest: key, body: {} },
+  'POST /v1/txn': { status: 403, body: { then: [{ get: key }] } },
+  'POST /v1/leases': { status: 403, body: { key, ttlMs: 1_000 } },
+  'POST /v1/leases/*': { status: 403, rest: `${leaseHandle}/renew` },
+  'DELETE /v1/leases/*': { status: 403, rest: leaseHandle },
+  'GET /v1/history/*': { status: 403, rest: key },
+  'GET /v1/history': { status: 200, rest: '?prefix=' },
+  'POST /v1/rollback/*': { status: 403, rest: `${key}?dryRun=true`, body: {} },
+  'POST /v1/rollback': { status: 403, rest: '?prefix=&time=1ms&dryRun=true', body: {} },
+  'POST /v1/purge/*': { status: 403, rest: key, body: {} },
   'GET /v1/watch': { status: 200, rest: '?prefix=&cursor=' },
   'GET /v1/receipts/*': { status: 200, rest: ({ receipt }) => encodeURIComponent(receipt) },
   'GET /v1/tickets/*': { status: [200, 403, 404], rest: ({ ticket }) => encodeURIComponent(ticket) },
@@ -142,9 +170,13 @@ const routes: Readonly<Record<string, Route>> = {
   'GET /assets/:name': { status: 'public' },
   'GET /metrics': { status: 200 },
   'GET /status': { status: 200 },
+  'GET /admin/events': { status: 200 },
   'GET /admin/history': { status: 200 },
+  'GET /admin/revisions': { status: 200 },
+  'POST /admin/revisions': { status: 403, body: { enabled: false } },
   'GET /admin/members': { status: 200 },
   'GET /admin/regions': { status: 200 },
+  'GET /admin/regions/:region/leased-keys': { status: 403 },
   'GET /admin/backup': { status: 403 },
   'POST /admin/members': { status: 403, body: { remove: ['a'] } },
   'POST /admin/backup/cut': { status: 403, body: { step: 'record', partitions: [0] } },

@@ -12,12 +12,13 @@ import type { Rights } from './rights.ts';
 type Operation = ClientRequest['operation'];
 
 /**
- * The queries whose answers {@link decideLeases} needs; none if the request uses no lease, or the caller may write every key. Lease
+ * The queries whose answers {@link decideLeases} needs; null if the request uses no lease, or the caller may write every key. Lease
  * names are unique only within a partition, so there is one query for each key that a lease is used with.
  */
-export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Rights): readonly ClientRequest[] {
+export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Rights): readonly ClientRequest[] | null {
+  if (rights.may('write', '')) return null;
   const uses = usesOf(operation);
-  if (uses.length === 0 || rights.may('write', '')) return [];
+  if (uses.length === 0) return null;
   const prefixes = rights.under('write', '');
   return uses.map(({ key, leases }) => leaseQueryRequest(key, { leases, prefixes }, timeoutMs));
 }

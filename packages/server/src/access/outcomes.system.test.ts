@@ -124,11 +124,18 @@ test('an acknowledgement discards the results before it, although its sender doe
   expect(await ask('admin', resolving(client))).toMatchObject({ code: 'TICKET_UNKNOWN' });
 });
 
-test('after a restart a ticket still gives its outcome, and no value to a token that may not read it', async () => {
+test('after a restart, tickets, write IDs and receipts give the same to each token as before', async () => {
   const client = await writtenByAdmin(swapOf('secret/password'));
+  const write = { kind: 'set', key: 'secret/y', value: secret, consistent: false } as const;
+  const { receipt, version } = (await ask('admin', write, await newClient())) as { receipt: string; version: string };
+  const query = { kind: 'receipt', receipt, wait: true } as const;
+  await ask('admin', query);
   await region.node('a').server?.stop();
   await region.startNode('a', { bootstrap: ['a'] });
   await region.untilReady('a');
-  expect(await ask('shop', resolving(client))).toMatchObject({ outcome: 'refused', value: null, version: null });
-  expect(await ask('admin', resolving(client))).toMatchObject({ outcome: 'refused', value: secret });
+  expect.soft(await ask('shop', resolving(client))).toMatchObject({ outcome: 'refused', value: null, version: null });
+  expect.soft(await ask('auditor', resolving(client))).toMatchObject({ outcome: 'refused', value: secret });
+  expect.soft(await ask('shop', swapOf('shop/x'), client)).toMatchObject({ code: 'SEQUENCE_ANSWERED' });
+  expect.soft(await ask('auditor', query)).toMatchObject({ state: 'promoted', version });
+  expect.soft(await ask('shop', query)).toMatchObject({ state: 'unknown', version: null });
 });

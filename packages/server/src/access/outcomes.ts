@@ -13,7 +13,7 @@ export function usesReservedId({ operation, id }: ClientRequest): boolean {
 
 /**
  * Filters the answer to `resolve` or `receipt`. Tickets and receipts are transferable, so holding one grants no right to the
- * key. If the replica no longer knows the key, only a caller that may read every key gets values and versions.
+ * key. Version 0.2 did not store the key, so of its writes only a caller that may read every key gets values and versions.
  */
 export function showOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
   const { subject, ...rest } = given as Partial<KeyedAnswer>;

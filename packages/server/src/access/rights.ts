@@ -55,6 +55,7 @@ export const noRights: Rights = new Rights([]);
 
 /** `prefixes` are sorted and none contains another, so only the last one that sorts at or before `key` can match. */
 function isCovered(key: string, prefixes: readonly string[]): boolean {
+  if (prefixes[0] === '') return true;
   let [low, high] = [0, prefixes.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

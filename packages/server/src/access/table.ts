@@ -18,6 +18,8 @@ import { allRights, noRights, Rights } from './rights.ts';
 export interface Caller {
   /** For logs. */
   readonly name: string;
+  /** The name of its token, which the history records; null: it has none. */
+  readonly author?: string | null;
   /** null: nothing any more, see {@link problem}. */
   rights(): Rights | null;
   /** Why it is not let in any more; null: it is. */
@@ -42,6 +44,7 @@ export interface AccessOptions {
 /** What follows of a token from the records of one moment. */
 interface Standing {
   readonly name: string;
+  readonly author?: string;
   readonly rights: Rights;
   readonly problem: string | null;
   /** From when on it is nothing any more; null: never. */
@@ -135,6 +138,9 @@ export class AccessTable {
       get name() {
         return look().name;
       },
+      get author() {
+        return look().author ?? null;
+      },
       rights: () => {
         const found = look();
         return found.problem !== null || hasEnded(found) ? null : found.rights;
@@ -164,6 +170,7 @@ export class AccessTable {
     this.#rights.set(given.id, rights);
     return {
       name: this.#nameOf(given.id),
+      author: record.name,
       rights,
       problem: null,
       endMs: record.endMs,
@@ -188,7 +195,14 @@ export class AccessTable {
   }
 }
 
-const bootstrap: Standing = { name: 'the bootstrap token', rights: allRights, problem: null, endMs: null, meter: null };
+const bootstrap: Standing = {
+  name: 'the bootstrap token',
+  author: 'bootstrap',
+  rights: allRights,
+  problem: null,
+  endMs: null,
+  meter: null,
+};
 
 function put<Record>(records: Map<string, Record>, name: string, record: Record | null): void {
   if (record === null) records.delete(name);

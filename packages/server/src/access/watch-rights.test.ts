@@ -8,12 +8,13 @@ import { Rights } from './rights.ts';
 import { AccessTable, anyone } from './table.ts';
 
 /** One watch of a caller whose role may watch `a/` and `b/`. The test plays the replica. */
-function watching(key: string, prefix: boolean) {
+function watching(key: string, prefix: boolean, isUpgraded = true) {
   const open = new Map<RequestHandle, ClientRequest['operation']>();
   const requests = new OpenRequests({
     request: (handle, { operation }) => void open.set(handle, operation),
     cancel: (handle) => void open.delete(handle),
     watchReady: (handle) => void readied.push(handle),
+    regionKnows: () => isUpgraded,
   });
   const readied: RequestHandle[] = [];
   const table = new AccessTable({ bootstrapToken: null, always: true, nowMs: () => 0 });
@@ -30,13 +31,21 @@ function watching(key: string, prefix: boolean) {
   const caller = { ...anyone, rights: () => new Rights(table.roles.get('app')!.rules) };
   const answers: NodeAnswer[] = [];
   const request = { operation: { kind: 'watch', key, prefix, cursor: null }, timeoutMs: null } as const;
-  const handle = requests.open({ onAnswer: (_, answer) => void answers.push(answer) }, 0, request, caller);
+  const handle = requests.open({ onAnswer: (_, answer) => void answers.push(answer) }, request, caller);
   const send = (to: RequestHandle, keys: string[], reset?: WatchPage['reset']): void => {
     const events = keys.map((one) => ({ key: one, value: Uint8Array.of(1), version: '1' }));
-    requests.deliver([{ handle: to, answer: { kind: 'watch', events, cursor: 'c', ...(reset && { reset }) } }]);
+    requests.deliver([{ handle: to, answer: { kind: 'watch', events, cursor: 'r:5', ...(reset && { reset }) } }]);
   };
   const current = (): RequestHandle => [...open.keys()][0]!;
-  return { requests, open, readied, answers, handle, allow, send, current };
+  /** Disconnects, runs `meanwhile`, and resumes from the last cursor. Returns the cursor that the replica gets. */
+  const resume = (meanwhile: () => void): unknown => {
+    const { cursor } = answers.at(-1) as WatchPage;
+    requests.cancel(handle);
+    meanwhile();
+    requests.open({ onAnswer: () => {} }, { ...request, operation: { ...request.operation, cursor } }, caller);
+    return (open.get(current()) as { cursor: string }).cursor;
+  };
+  return { resume, requests, open, readied, answers, handle, allow, send, current };
 }
 
 describe('an open watch', () => {
@@ -80,5 +89,37 @@ describe('an open watch', () => {
     const { handle, allow, current } = watching('a/', true);
     allow('a', 'c/');
     expect(current()).toBe(handle);
+  });
+});
+
+describe('a resumed watch', () => {
+  it.each([
+    { change: 'gained a prefix', key: '', now: ['a/', 'b/', 'c/'], cursor: '' },
+    { change: 'gained all keys', key: '', now: [''], cursor: '' },
+    { change: 'lost a prefix', key: '', now: ['a/'], cursor: '' },
+    { change: 'lost a part of the watched prefix', key: 'a/', now: ['a/x'], cursor: '' },
+    { change: 'is unchanged', key: '', now: ['b/', 'a/'], cursor: 'r:5' },
+    { change: 'changed for other keys', key: 'a/', now: ['a/', 'c/'], cursor: 'r:5' },
+  ])('whose role $change meanwhile starts from cursor "$cursor"', ({ key, now, cursor }) => {
+    const { handle, send, resume, allow } = watching(key, true);
+    send(handle, ['a/1']);
+    expect(resume(() => allow(...now))).toBe(cursor);
+  });
+
+  it('has a cursor that 0.2 accepts, and continues from it, while a member runs 0.2', () => {
+    const { handle, send, resume, answers } = watching('', true, false);
+    send(handle, ['a/1']);
+    expect(answers).toMatchObject([{ cursor: 'r:5' }]);
+    expect(resume(() => {})).toBe('r:5');
+  });
+
+  it('gets the state again if the rules changed, and changed back, during its last one', () => {
+    const { handle, send, resume, allow } = watching('', true);
+    send(handle, ['a/1'], 'more');
+    allow('a/');
+    send(handle, ['b/1'], 'more');
+    allow('a/', 'b/');
+    send(handle, ['b/2'], 'last');
+    expect(resume(() => {})).toBe('');
   });
 });

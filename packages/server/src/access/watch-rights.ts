@@ -1,5 +1,6 @@
+import { hashText } from '@skerry/base';
 import type { ClientRequest, RequestHandle, WatchPage } from '@skerry/replica';
-import type { Rights } from './rights.ts';
+import { noRights, type Rights } from './rights.ts';
 import type { Caller } from './table.ts';
 
 type WatchOperation = Extract<ClientRequest['operation'], { kind: 'watch' }>;
@@ -15,32 +16,37 @@ interface Tracked extends OpenWatch {
   /** Each restart uses a new handle at the replica, so that late responses to the previous one are dropped. */
   replicaHandle: RequestHandle;
   rights: Rights;
+  /** See {@link tagOf}. */
+  tag: string;
   isOutdated: boolean;
   isInState: boolean;
 }
 
 /**
- * Tracks which keys each open watch may show. When that changes, the caller's copy has keys that are no longer updated, or lacks changes
- * that were hidden, so the watch must send the state again (I16).
+ * Tracks which keys each watch may show. When that changes, the caller's copy has keys that are no longer updated, or lacks changes that
+ * were hidden, so the watch must send the state again (I16). Cursors carry a tag of the visible keys, to detect a change between connections.
  */
 export class WatchRights {
   readonly #byHandle: Map<RequestHandle, Tracked> = new Map();
   readonly #byReplicaHandle: Map<RequestHandle, Tracked> = new Map();
   readonly #restart: (watch: OpenWatch) => void;
+  readonly #mayTag: () => boolean;
 
-  /** `restart` must call {@link moved} or {@link remove}. */
-  constructor(restart: (watch: OpenWatch) => void) {
+  /** `restart` must call {@link moved} or {@link remove}. `mayTag` is false while a member of the region would reject a tagged cursor. */
+  constructor(restart: (watch: OpenWatch) => void, mayTag: () => boolean) {
     this.#restart = restart;
+    this.#mayTag = mayTag;
   }
 
-  add(watch: OpenWatch, rights: Rights): void {
-    this.#byHandle.set(watch.handle, {
-      ...watch,
-      replicaHandle: watch.handle,
-      rights,
-      isOutdated: false,
-      isInState: false,
-    });
+  /** Returns the operation for the replica: without the tag, and from the state if the cursor was issued under other rights. */
+  add(watch: OpenWatch): WatchOperation {
+    const { handle, operation, caller } = watch;
+    const rights = caller.rights() ?? noRights;
+    const tag = tagOf(operation, rights);
+    this.#byHandle.set(handle, { ...watch, replicaHandle: handle, rights, tag, isOutdated: false, isInState: false });
+    const [, cursor, given = ''] = /^([^~]+:[^~]+)(~\w+)?$/.exec(operation.cursor ?? '') ?? [];
+    if (cursor === undefined) return operation;
+    return { ...operation, cursor: given === tag || (given === '' && !this.#mayTag()) ? cursor : '' };
   }
 
   remove(handle: RequestHandle): void {
@@ -74,11 +80,19 @@ export class WatchRights {
       const rights = watch.caller.rights();
       // An invalid token ends the watch instead.
       if (rights === null || rights === watch.rights) continue;
-      const [before, after] = [visible(watch.operation, watch.rights), visible(watch.operation, rights)];
-      watch.isOutdated ||= before.length !== after.length || before.some((prefix, at) => prefix !== after[at]);
+      const tag = tagOf(watch.operation, rights);
+      watch.isOutdated ||= tag !== watch.tag;
       watch.rights = rights;
+      watch.tag = tag;
       this.#restartIfDue(watch);
     }
+  }
+
+  /** The page as its caller gets it. A state that was filtered by changing rights cannot be resumed, so it has no cursor. */
+  tagged(handle: RequestHandle, page: WatchPage): WatchPage {
+    const watch = this.#byHandle.get(handle);
+    if (watch?.isOutdated === true) return { ...page, cursor: '' };
+    return watch?.tag && page.cursor !== '' && this.#mayTag() ? { ...page, cursor: page.cursor + watch.tag } : page;
   }
 
   delivered(handle: RequestHandle, { reset }: WatchPage): void {
@@ -94,7 +108,8 @@ export class WatchRights {
   }
 }
 
-function visible({ key, prefix }: WatchOperation, rights: Rights): readonly string[] {
-  if (prefix) return rights.under('watch', key);
-  return rights.may('watch', key) ? [key] : [];
+/** A cursor suffix that identifies the watched keys that the caller may see. It is empty if the caller may see all of them. */
+function tagOf({ key, prefix }: WatchOperation, rights: Rights): string {
+  const visible = prefix ? rights.under('watch', key) : rights.may('watch', key) ? [key] : [];
+  return visible[0] === key ? '' : `~${hashText(JSON.stringify(visible)).toString(36)}`;
 }

@@ -1,5 +1,5 @@
 import { isName, type NodeId, type RegionId, replicaId, replicaIdMax } from '@skerry/base';
-import type { ErrorCode } from '@skerry/protocol';
+import { historyStatusOf, type ErrorCode, type HistoryStatus } from '@skerry/protocol';
 import type { ClientRequest, MemberSpec, NodeStatus, RegionStatus } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
@@ -8,23 +8,37 @@ import { z } from 'zod';
 import { auditRoutes, markAudited } from '../access/audit-routes.ts';
 import { callerOf, requireOperate } from '../access/callers.ts';
 import type { NodeAccess } from '../access/node-access.ts';
+import type { ServerConfig } from '../config.ts';
 import type { Absence } from '../folder/absence.ts';
 import { expectAnswer } from '../http/bodies.ts';
 import { makeApp } from '../http/app.ts';
 import { readJson } from '../http/json.ts';
 import { readParameters } from '../http/parameters.ts';
 import { HttpError } from '../http/problem.ts';
+import type { TurnLoop } from '../loop.ts';
 import type { Origins } from '../origins.ts';
+import type { PeerMesh } from '../peers/mesh.ts';
+import type { LinkedRegions } from '../region-link.ts';
+import type { ReplicaLike } from '../replica-like.ts';
 import type { OpenRequests } from '../requests.ts';
-import type { BackupParts } from './backup-snapshot.ts';
 import { addBackupRoutes } from './backup.ts';
-import { addDevRoutes, roomOf } from './console/dev-cluster.ts';
-import { addPageRoutes } from './console/routes.ts';
-import type { FaultInjection } from './faults.ts';
+import { addDevRoutes } from './console/dev-cluster.ts';
+import { addEventRoutes, addPageRoutes } from './console/routes.ts';
+import { collectLeasedKeys } from './eviction-preview.ts';
 import type { Metrics } from './metrics.ts';
-import { healthWarnings, regionHealth } from './region-health.ts';
+import { healthWarnings, notSynchronized, regionHealth } from './region-health.ts';
 
-export interface AdminFaceOptions {
+/** The parts that exist once the node has started. */
+export interface StartedParts {
+  readonly replica: ReplicaLike;
+  readonly loop: TurnLoop;
+  readonly mesh: PeerMesh;
+  readonly links: LinkedRegions;
+}
+
+export interface AdminApiOptions {
+  readonly config: ServerConfig;
+  readonly started: () => StartedParts | null;
   readonly log: Logger;
   readonly origins: Origins;
   /** Default: plain connections. */
@@ -37,19 +51,14 @@ export interface AdminFaceOptions {
   readonly describe: () => object;
   readonly members: () => readonly object[];
   readonly regions: () => readonly RegionStatus[];
-  /** A clock that is further off is warned of. */
-  readonly maxClockSkewMs: number;
+  readonly storagePendingMs: () => number;
   readonly countError: (code: ErrorCode) => void;
   /** True from the first moment of a planned stop. */
   readonly stopping: () => boolean;
   /** Why the node serves nobody; null: it does. */
   readonly absence: () => Absence | null;
-  /** Members that came back with another folder than before. */
-  readonly strangers: () => readonly NodeId[];
-  /** null: the node was started without fault injection. */
-  readonly faults: FaultInjection | null;
-  readonly dataFolder: string;
-  readonly backup: Omit<BackupParts, 'requests' | 'applied'>;
+  /** Why a rolling restart must wait for this node; null if it need not. */
+  readonly whyNotRolled: () => string | null;
 }
 
 /** How long a change of members or a transfer may take when the caller does not say. */
@@ -87,22 +96,24 @@ const regionSchema = z.union(
         region: regionName,
         urls: z
           .array(z.url({ protocol: /^wss?$/ }))
-          .min(1)
-          .max(64),
+          .max(64)
+          .default([]),
       }),
     }),
     z.strictObject({ evict: regionName }),
+    z.strictObject({ first: z.literal(true) }),
   ],
-  { error: 'must be {"add": {"region": name, "urls": [peer addresses]}} or {"evict": name}' },
+  { error: 'must be {"add": {"region": name, "urls": [peer addresses]}}, {"evict": name} or {"first": true}' },
 );
+const historySchema = z.strictObject({ enabled: z.boolean() });
 const cutSchema = z.strictObject({
   peers: z.array(name).max(64).optional(),
   regions: z.array(regionName).max(64).optional(),
 });
 
 /** Health, metrics, administration and the console, on a port of their own. */
-export function makeAdminFace(options: AdminFaceOptions): FastifyInstance {
-  const { log, origins, countError, access, tls = null } = options;
+export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
+  const { config, started, log, origins, countError, access, tls = null } = options;
   const app = makeApp(log, (error) => countError(error.problem.code), {
     origins,
     tls,
@@ -116,39 +127,75 @@ export function makeAdminFace(options: AdminFaceOptions): FastifyInstance {
   addHealthRoutes(app, options);
   addMemberRoutes(app, options);
   addRegionRoutes(app, options);
-  addChaosRoutes(app, options.faults);
+  addHistoryRoutes(app, options);
+  addChaosRoutes(app, options);
   addBackupRoutes(app, {
-    ...options.backup,
+    save: () => started()?.loop.saveApplied(),
+    replica: () => started()?.replica ?? null,
+    origin: { cluster: config.cluster, region: config.region, node: config.node },
     requests: options.requests,
     applied: () => options.status().partitions.map(({ role, applied }) => (role === 'elsewhere' ? null : applied)),
   });
-  const dev = { dataFolder: options.dataFolder, faultInjection: options.faults !== null };
-  addDevRoutes(app, dev);
-  addPageRoutes(app, { ...options, room: () => roomOf(dev) });
+  addDevRoutes(app, { dataFolder: config.dataFolder, faultInjection: config.unsafeFaultInjection });
+  addPageRoutes(app, options);
+  const lastEvent = addEventRoutes(app, () => ({
+    status: options.status(),
+    regions: options.regions(),
+    votingRegions:
+      started()
+        ?.replica.votingRegions()
+        .voters.map(({ region }) => region) ?? [],
+    isNatsConnected: started()?.links.carrier.nats?.().connected ?? null,
+    storagePendingMs: options.storagePendingMs(),
+  }));
   app.get('/metrics', async (_request, reply) => {
     const text = await options.metrics.text();
     return reply.type(options.metrics.contentType).send(text);
   });
-  app.get('/status', async () => ({ ...options.describe(), ...options.status(), regions: options.regions() }));
+  app.get('/status', async () => {
+    const regions = options.regions();
+    const why = notSynchronized(regions);
+    const synchronized = regions.length > 0 && why === null;
+    return {
+      ...options.describe(),
+      ...options.status(),
+      regions,
+      synchronized,
+      notSynchronized: why,
+      votingRegions: started()?.replica.votingRegions() ?? null,
+      nats: started()?.links.carrier.nats?.() ?? null,
+      storagePendingMs: options.storagePendingMs(),
+      lastEvent: lastEvent(),
+    };
+  });
   return app;
 }
 
-function addHealthRoutes(app: FastifyInstance, options: AdminFaceOptions): void {
-  const { status, stopping, maxClockSkewMs } = options;
+function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
+  const { config, started, status, stopping } = options;
   // Alive is whoever answers: a supervisor must not restart a node because others are away.
   const open = { config: { isPublic: true } };
   app.get('/livez', open, async () => ({ status: 'ok' }));
   app.get('/readyz', open, async (request) => {
     const { mode = 'consistent' } = readParameters(request.url, ['mode']);
-    if (mode !== 'consistent' && mode !== 'local')
-      throw new HttpError('BAD_REQUEST', 'mode: must be consistent or local');
+    if (mode !== 'consistent' && mode !== 'local' && mode !== 'rolling' && mode !== 'synced')
+      throw new HttpError('BAD_REQUEST', 'mode: must be consistent, local, rolling or synced');
     if (stopping()) throw new HttpError('STOPPING', 'the node is shutting down');
     const absence = options.absence();
     if (absence !== null) throw new HttpError(absence.code, absence.detail);
-    if (mode === 'consistent') requireLeaders(status(), options.strangers());
+    const unrolled = mode === 'rolling' ? options.whyNotRolled() : null;
+    if (unrolled !== null) throw new HttpError('NO_LEADER', unrolled);
+    if (mode === 'consistent' || mode === 'synced') requireLeaders(status(), started()?.mesh.strangers() ?? []);
+    const why = notSynchronized(options.regions());
+    if (mode === 'synced' && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
     // Another region that lags or is away makes this one no less ready.
     const regions = regionHealth(options.regions());
-    return { status: 'ok', mode, regions, warnings: healthWarnings(regions, maxClockSkewMs) };
+    return {
+      status: 'ok',
+      mode,
+      regions,
+      warnings: [...(why === null ? [] : [why]), ...healthWarnings(regions, config.timing.maxClockSkewMs)],
+    };
   });
 }
 
@@ -169,7 +216,7 @@ async function administer(requests: OpenRequests, { raw }: FastifyRequest, reque
   expectAnswer(await requests.ask(request, callerOf(raw)).answer, 'done');
 }
 
-function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminFaceOptions): void {
+function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminApiOptions): void {
   app.get('/admin/members', async () => ({ members: members() }));
   app.post('/admin/members', async (request) => {
     const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
@@ -193,11 +240,29 @@ function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminFaceO
   });
 }
 
-function addRegionRoutes(app: FastifyInstance, { requests, regions }: AdminFaceOptions): void {
+function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
+  const { requests, regions, status, absence, started } = options;
   app.get('/admin/regions', async () => ({ regions: regions() }));
+  app.get<{ Params: { region: string } }>('/admin/regions/:region/leased-keys', async ({ raw, params }) => {
+    // The response names keys, whatever the caller's rules allow it to read.
+    requireOperate(raw);
+    const known = regions().find(({ region }) => region === params.region);
+    if (known === undefined) throw new HttpError('REGION_UNKNOWN', `region ${params.region} is unknown`);
+    const hostsAll = status().partitions.every(({ role }) => role !== 'elsewhere');
+    return collectLeasedKeys(started()?.replica.leasedKeys(known.region) ?? [], hostsAll);
+  });
   app.post('/admin/regions', async (request) => {
     const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
     const order = readJson(request.headers['content-type'], request.body, regionSchema);
+    if ('first' in order) {
+      markAudited(request.raw);
+      const absent = absence();
+      if (absent !== null) throw new HttpError(absent.code, absent.detail);
+      started()?.loop.declareFirstRegion();
+      return { regions: regions() };
+    }
+    if ('add' in order && order.add.urls.length === 0 && options.config.link === 'direct')
+      throw new HttpError('BAD_REQUEST', 'add.urls: direct links need a peer address of the region');
     const operation: ClientRequest['operation'] =
       'add' in order ? { kind: 'addRegion', ...order.add } : { kind: 'evictRegion', region: order.evict };
     await administer(requests, request, { operation, timeoutMs: timeout });
@@ -205,17 +270,32 @@ function addRegionRoutes(app: FastifyInstance, { requests, regions }: AdminFaceO
   });
 }
 
-function addChaosRoutes(app: FastifyInstance, faults: FaultInjection | null): void {
+function addHistoryRoutes(app: FastifyInstance, { requests }: AdminApiOptions): void {
+  const status = async (request: FastifyRequest, operation: ClientRequest['operation']): Promise<HistoryStatus> => {
+    const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
+    const { answer } = requests.ask({ operation, timeoutMs: timeout }, callerOf(request.raw));
+    return historyStatusOf(expectAnswer(await answer, 'historyStatus'));
+  };
+  app.get('/admin/revisions', (request) => status(request, { kind: 'historyStatus' }));
+  app.post('/admin/revisions', async (request) => {
+    const { enabled } = readJson(request.headers['content-type'], request.body, historySchema);
+    markAudited(request.raw);
+    return status(request, { kind: 'setHistory', enabled });
+  });
+}
+
+function addChaosRoutes(app: FastifyInstance, { config, started }: AdminApiOptions): void {
   for (const action of ['cut', 'heal'] as const) {
     app.post(`/chaos/${action}`, async (request) => {
-      if (faults === null) throw new HttpError('FAULT_INJECTION_OFF', `/chaos/${action}`);
+      if (!config.unsafeFaultInjection) throw new HttpError('FAULT_INJECTION_OFF', `/chaos/${action}`);
       const { peers, regions } = readJson(request.headers['content-type'], request.body, cutSchema);
       const namesNobody = peers === undefined && regions === undefined;
       if (action === 'cut' && namesNobody)
         throw new HttpError('BAD_REQUEST', 'specify the peers or regions to disconnect');
-      for (const node of peers ?? (namesNobody ? faults.cutNodes() : [])) faults[action](node);
-      for (const region of regions ?? (namesNobody ? faults.cutRegions() : [])) faults[`${action}Region`](region);
-      return { cut: faults.cutNodes(), cutRegions: faults.cutRegions() };
+      const { mesh, links } = started() ?? {};
+      for (const node of peers ?? (namesNobody ? mesh?.cutNodes() : null) ?? []) mesh?.[action](node);
+      for (const region of regions ?? (namesNobody ? links?.cutRegions() : null) ?? []) links?.[action](region);
+      return { cut: mesh?.cutNodes() ?? [], cutRegions: links?.cutRegions() ?? [] };
     });
   }
 }

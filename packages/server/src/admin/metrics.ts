@@ -1,5 +1,5 @@
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
-import type { NodeStatus, RegionStatus } from '@skerry/replica';
+import type { NodeStatus, RegionStatus, Replica } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
 import { histogramOf, type LatencySource } from './histograms.ts';
 import { helpOf } from './metric-help.ts';
@@ -9,28 +9,16 @@ export interface MetricSources {
   readonly labels: { readonly region: string; readonly node: string };
   /** Flat counters (names end in `_total`) and gauges. */
   readonly numbers: () => Readonly<Record<string, number>>;
-  /** Counters by one label. */
-  readonly counts: () => readonly LabelledCounts[];
+  /** Counters with one label, by name. */
+  readonly counts: () => Readonly<
+    Record<string, readonly [label: string, counts: ReadonlyMap<string, number> | undefined]>
+  >;
   readonly status: () => NodeStatus;
   readonly regions: () => readonly RegionStatus[];
-  readonly conflicts: () => readonly ConflictCount[];
+  readonly conflicts: () => ReturnType<Replica['conflictCounts']>;
   readonly storage: () => Promise<StorageStats>;
-  readonly latencies: readonly LatencySource[];
-}
-
-export interface LabelledCounts {
-  /** Without prefix; ends in `_total`. */
-  readonly name: string;
-  readonly label: string;
-  readonly counts: ReadonlyMap<string, number>;
-}
-
-/** Conflicts recorded since the start; a region is '' where it is not known. */
-export interface ConflictCount {
-  readonly reason: string;
-  readonly loserRegion: string;
-  readonly winnerRegion: string;
-  readonly count: number;
+  /** By name, without the prefix. */
+  readonly latencies: Readonly<Record<string, LatencySource>>;
 }
 
 const prefix = 'skerry_';
@@ -44,8 +32,9 @@ export class Metrics {
   constructor(sources: MetricSources) {
     this.sources = sources;
     this.#registry.setDefaultLabels(sources.labels);
+    for (const [name, source] of Object.entries(sources.latencies))
+      this.#registry.registerMetric(histogramOf(name, source, prefix));
     // The monitor of the event loop's lag wakes the process so often, and counts the time between in: 10 ms unless said.
-    for (const source of sources.latencies) this.#registry.registerMetric(histogramOf(source, prefix));
     collectDefaultMetrics({ register: this.#registry, prefix, eventLoopMonitoringPrecision: lagSampleMs });
   }
 
@@ -55,7 +44,7 @@ export class Metrics {
 
   async text(): Promise<string> {
     for (const [name, value] of Object.entries(this.sources.numbers())) this.#set(name, value);
-    for (const { name, label, counts } of this.sources.counts()) {
+    for (const [name, [label, counts = []]] of Object.entries(this.sources.counts())) {
       for (const [labelValue, count] of counts) this.#set(name, count, { [label]: labelValue });
     }
     this.#setStorage(await this.sources.storage());
@@ -97,16 +86,20 @@ export class Metrics {
     }
   }
 
-  #setRegion({ region, state, partitions, clockOffsetMs }: RegionStatus): void {
+  #setRegion({ region, state, partitions, clockOffsetMs, unconfirmed }: RegionStatus): void {
     const ofRegion = { remote_region: region };
     this.#set('region_up', state === 'up' ? 1 : 0, ofRegion);
-    if (clockOffsetMs !== null) {
-      this.#set('region_clock_offset_seconds', clockOffsetMs / 1_000, ofRegion);
-    }
+    if (clockOffsetMs !== null) this.#set('region_clock_offset_seconds', clockOffsetMs / 1_000, ofRegion);
+    else
+      (this.#registry.getSingleMetric(`${prefix}region_clock_offset_seconds`) as Gauge | undefined)?.remove(ofRegion);
+    this.#set('region_unconfirmed_writes', unconfirmed?.writes ?? Number.NaN, ofRegion);
+    this.#set('region_unconfirmed_age_seconds', (unconfirmed?.oldestMs ?? Number.NaN) / 1_000, ofRegion);
     for (const { partition, head, applied, lagMs, unacknowledged } of partitions) {
       const labels = { ...ofRegion, partition: String(partition) };
-      this.#set('region_lag_entries', Math.max(0, head - applied), labels);
-      this.#set('region_lag_seconds', lagMs / 1_000, labels);
+      // A region that is not up may have written anything since its last heartbeat.
+      const isKnown = state === 'up' || head > applied;
+      this.#set('region_lag_entries', isKnown ? Math.max(0, head - applied) : Number.NaN, labels);
+      this.#set('region_lag_seconds', isKnown ? lagMs / 1_000 : Number.NaN, labels);
       this.#set('region_unacknowledged_entries', unacknowledged, labels);
     }
   }

@@ -10,20 +10,38 @@ export interface RegionHealth {
   readonly lagSeconds: number;
   /** Entries of this region's log that it has not applied, as far as it has told. */
   readonly unacknowledgedEntries: number;
+  /** The writes that it has not confirmed, over all partitions, and the age of the oldest; null: unknown. */
+  readonly unconfirmedWrites: number | null;
+  readonly unconfirmedAgeSeconds: number | null;
   /** Its clock against this region's; null: not measured. */
   readonly clockOffsetSeconds: number | null;
+}
+
+const unknown = { writes: null, oldestMs: null };
+
+/** Why this region's reads are marked `behind`, and what to do about it; null: the region is synchronized. */
+export function notSynchronized(regions: readonly RegionStatus[]): string | null {
+  const own = regions.find(({ state }) => state === 'self');
+  if (own?.synchronized !== false) return null;
+  const others = regions.filter((one) => one !== own).map(({ region, state }) => `${region} is ${state}`);
+  return (
+    `region ${own.region} started empty and has not synchronized with another region${others.length === 0 ? '' : ` (${others.join(', ')})`}, ` +
+    'so it may lack data and its reads are marked behind. Restore a link and wait, or run skerry region declare-first if no other region has data'
+  );
 }
 
 /** Of the other regions. */
 export function regionHealth(regions: readonly RegionStatus[]): RegionHealth[] {
   return regions
     .filter(({ state }) => state !== 'self')
-    .map(({ region, state, partitions, clockOffsetMs }) => ({
+    .map(({ region, state, partitions, clockOffsetMs, unconfirmed: { writes, oldestMs } = unknown }) => ({
       region,
       state,
       lagEntries: partitions.reduce((sum, { head, applied }) => sum + Math.max(0, head - applied), 0),
       lagSeconds: Math.max(0, ...partitions.map(({ lagMs }) => lagMs)) / 1_000,
       unacknowledgedEntries: partitions.reduce((sum, { unacknowledged }) => sum + unacknowledged, 0),
+      unconfirmedWrites: writes,
+      unconfirmedAgeSeconds: oldestMs === null ? null : oldestMs / 1_000,
       clockOffsetSeconds: clockOffsetMs === null ? null : clockOffsetMs / 1_000,
     }));
 }

@@ -37,7 +37,13 @@ const own = region('region-1', { state: 'self', clockOffsetMs: 0 });
 
 test('readiness shows the lag of every other region, and is not lost by it', async () => {
   const server = await start(own, region('region-2'), region('region-3', { state: 'down', clockOffsetMs: null }));
-  const lag = { lagEntries: 2, lagSeconds: 1.5, unacknowledgedEntries: 3 };
+  const lag = {
+    lagEntries: 2,
+    lagSeconds: 1.5,
+    unacknowledgedEntries: 3,
+    unconfirmedWrites: null,
+    unconfirmedAgeSeconds: null,
+  };
   expect(await call(server, '/readyz?mode=local')).toEqual({
     status: 200,
     body: {
@@ -132,4 +138,45 @@ test.each([
   const server = await start(own);
   const { status } = await call(server, '/admin/regions', body);
   expect([status, server.replica.of('request')]).toEqual([400, []]);
+});
+
+test('a region that is not synchronized is ready, except in the mode synced, and its status says why', async () => {
+  const server = await start({ ...own, synchronized: false }, region('region-2', { state: 'down' }));
+  const n1 = nodeId('n1');
+  const log = { term: 1, commit: 1, applied: 1, firstIndex: 1, lastIndex: 1, pending: 0 };
+  const led = { partition: 0, role: 'leader', leader: n1, voters: [n1], learners: [], quorum: true, ...log };
+  server.replica.nodeStatus = { ...server.replica.nodeStatus, partitions: [led] };
+  const why = expect.stringContaining('has not synchronized with another region (region-2 is down)') as unknown;
+  expect(await call(server, '/readyz')).toMatchObject({ status: 200 });
+  expect(await call(server, '/readyz?mode=synced')).toMatchObject({
+    status: 503,
+    body: { code: 'NOT_SYNCHRONIZED', detail: why },
+  });
+  expect((await call(server, '/status')).body).toMatchObject({ synchronized: false, notSynchronized: why });
+  expect(await call(server, '/admin/regions', { first: true })).toMatchObject({ status: 200 });
+  expect(await call(server, '/readyz?mode=synced')).toMatchObject({ status: 200 });
+});
+
+test('metrics show unconfirmed writes, and never zero for a figure that is unknown', async () => {
+  const level = [{ partition: 0, head: 7, applied: 7, lagMs: 0, unacknowledged: 4 }];
+  const server = await start(
+    own,
+    region('cut', { state: 'down', partitions: level, unconfirmed: { writes: 4, oldestMs: 2_500 } }),
+    region('gone', { state: 'evicted', unconfirmed: { writes: null, oldestMs: null } }),
+  );
+  const text = await (await fetch(`${server.adminUrl}/metrics`)).text();
+  expect(text).toMatch(/^skerry_region_unconfirmed_writes\{remote_region="cut".* 4$/m);
+  expect(text).toMatch(/^skerry_region_unconfirmed_age_seconds\{remote_region="cut".* 2.5$/m);
+  expect(text).toMatch(/^skerry_region_lag_seconds\{remote_region="cut".* NaN$/im);
+  expect(text).toMatch(/^skerry_region_unconfirmed_writes\{remote_region="gone".* NaN$/im);
+});
+
+test("the keys on a region's leases are listed without internal ones", async () => {
+  const server = await start(own, region('region-2'));
+  expect((await call(server, '/admin/regions/region-2/leased-keys')).body).toEqual({
+    count: 2,
+    keys: ['skerry/lock/a', 'service'],
+    complete: true,
+  });
+  expect((await call(server, '/admin/regions/other/leased-keys')).body).toMatchObject({ code: 'REGION_UNKNOWN' });
 });

@@ -32,7 +32,7 @@ export interface RelayOptions {
 }
 
 /** What commands need of other nodes. The rest of the admin API stays on the admin port. */
-const relayedPaths: ReadonlySet<string> = new Set(['/status', '/admin/backup', '/admin/backup/cut']);
+const relayedPaths = /^\/(status|admin\/backup(\/cut)?|admin\/regions(\/[\w.-]+\/leased-keys)?)$/;
 
 interface Target {
   readonly region: string;
@@ -62,7 +62,7 @@ export function addRelay(options: RelayOptions): void {
     const [serve] = server.listeners('request') as RequestListener[];
     server.removeAllListeners('request').on('request', (request, response) => {
       const target = targetOf(request.url);
-      if (target === null || !relayedPaths.has(pathOf(target.rest)) || !admin.server.listening)
+      if (target === null || !relayedPaths.test(pathOf(target.rest)) || !admin.server.listening)
         return serve?.(request, response);
       if (isOwn(target)) request.url = target.rest;
       return admin.routing(request, response);
@@ -107,7 +107,7 @@ function knownNode({ own, members, regions }: RelayOptions, { region, node }: Ta
 
 async function relay(options: RelayOptions, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
   const target = targetOf(request.url);
-  if (target === null || !relayedPaths.has(pathOf(target.rest))) throw new HttpError('NOT_FOUND', pathOf(request.url));
+  if (target === null || !relayedPaths.test(pathOf(target.rest))) throw new HttpError('NOT_FOUND', pathOf(request.url));
   const node = knownNode(options, target);
   const closed = new AbortController();
   reply.raw.once('close', () => closed.abort());

@@ -10,30 +10,12 @@ export function factsOf(status: Facts['status'], replica: ReplicaLike | null, di
   return { status, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped };
 }
 
-/** Writes into the log what changes around the node. It looks once a second: what comes and goes within that is no news. */
-export class Reporter {
-  readonly #facts: () => Facts;
-  readonly #log: Logger;
-  #before: Facts;
-  #timer: NodeJS.Timeout | null = null;
-
-  constructor(facts: () => Facts, log: Logger) {
-    this.#facts = facts;
-    this.#log = log;
-    this.#before = facts();
-  }
-
-  start(): void {
-    this.#timer = setInterval(() => this.look(), everyMs).unref();
-  }
-
-  stop(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
-  }
-
-  look(): void {
-    const now = this.#facts();
-    for (const { level, text } of newsOf(this.#before, now)) this.#log[level](text);
-    this.#before = now;
-  }
+/** Logs what changes around the node, starting from `before`. It looks once a second, so it misses whatever is shorter. */
+export function reportNews(before: Facts, facts: () => Facts, log: Logger): NodeJS.Timeout {
+  let last = before;
+  return setInterval(() => {
+    const now = facts();
+    for (const { level, text } of newsOf(last, now)) log[level](text);
+    last = now;
+  }, everyMs).unref();
 }

@@ -8,7 +8,12 @@ export function answerBytes(answer: Answer): number {
   switch (answer.kind) {
     case 'key':
       return overheadBytes + (answer.value?.length ?? 0) + contentBytes(answer.view);
+    case 'range':
+      return (
+        sum(answer.entries) + sum(answer.entries.map(({ current }) => ({ key: '', value: current?.value ?? null })))
+      );
     case 'list':
+    case 'history':
       return sum(answer.entries);
     case 'txn':
       return sum(answer.results);

@@ -20,6 +20,7 @@ beforeEach(() => {
     cluster: 'test',
     limits: defaultClientLimits,
     requests: new OpenRequests({ request: () => {}, cancel: () => {}, watchReady: () => {} }),
+    backlog: new Set(),
     nowMs: () => nowMs,
     later: (_, run) => later.push(run),
     turn: () => nowMs,

@@ -1,25 +1,29 @@
-import { NumberTable } from '@skerry/base';
 import {
   decodeClientFrame,
   type ClientMessage,
   type ErrorCode,
   type HelloMessage,
+  isRenewal,
   ProtocolError,
+  knowsAddedFields,
   knowsLaterTypes,
+  nodeFeatures,
   protocolVersion,
   type RefusedRequest,
   type RequestId,
   type RequestMessage,
   type SeenMessage,
   type ServerMessage,
+  withoutAddedFields,
 } from '@skerry/protocol';
-import type { NodeAnswer, RequestHandle } from '@skerry/replica';
+import { closeReason } from '@skerry/sockets';
+import type { NodeAnswer } from '@skerry/replica';
 import type { ClientLimits } from '../limits.ts';
 import { anyone, type Caller } from '../access/table.ts';
-import { closeReason } from '../peers/handshake.ts';
-import type { RequestOwner, OpenRequests } from '../requests.ts';
+import { RequestSource, type RequestOwner } from '../open-request.ts';
+import { rejection, type OpenRequests } from '../requests.ts';
 import type { ClientSocket } from './client-socket.ts';
-import { Inbox } from './inbox.ts';
+import { Inbox, type InboxHost } from './inbox.ts';
 import { Outbox } from './outbox.ts';
 
 /** Close code of a connection that the node ends for the client's fault; the reason and the goodbye say which. */
@@ -28,24 +32,20 @@ export const goodbyeCloseCode = 4_000;
 const goingAwayCloseCode = 1_001;
 /** How long the client may take to answer a close, and to take the next part of what is still to be sent. */
 const closeMsMax = 1_000;
+/** Lease renewals may exceed the limit of open requests by this factor, so that a client's other calls cannot cost it a lease. */
+const renewalSlack = 2;
 
 /** What a connection needs of its gateway. */
-export interface ConnectionHost {
+export interface ConnectionHost extends InboxHost {
   readonly cluster: string;
   readonly limits: ClientLimits;
   readonly requests: OpenRequests;
-  /** Milliseconds from any origin; never goes back. */
-  nowMs(): number;
   later(delayMs: number, run: () => void): void;
-  /** Of the event loop: tells them apart. */
-  turn(): number;
-  /** After the answers of this turn. */
-  nextTurn(run: () => void): void;
   /** The welcome to send now. */
   welcome(): ServerMessage;
-  /** Of what the node has applied; -1 is older than any. */
+  /** The version of the node's applied positions; -1 is older than any. */
   seenVersion(): number;
-  /** What of it changed since that version. */
+  /** The positions that changed since `version`. */
   seenSince(version: number): SeenMessage;
   /** The connection has something to send at the end of this turn. */
   touched(connection: ClientConnection): void;
@@ -55,7 +55,7 @@ export interface ConnectionHost {
   ended(connection: ClientConnection): void;
 }
 
-/** One client's WebSocket: its handshake, its open requests, what it is owed. */
+/** One client's WebSocket: its handshake, its limits and its responses. */
 export class ClientConnection implements RequestOwner {
   readonly #socket: ClientSocket;
   /** Bytes that came so far, those of unfinished messages included. */
@@ -64,14 +64,15 @@ export class ClientConnection implements RequestOwner {
   readonly #caller: Caller;
   readonly #inbox: Inbox;
   readonly #outbox: Outbox;
-  readonly #open = new NumberTable<RequestHandle>();
-  /** Open watches, which are among `#open` and never come to an end by themselves. */
+  readonly #source: RequestSource;
+  /** The open requests that are watches, which never end by themselves. */
   readonly #watches = new Set<RequestId>();
-  /** Watches that were sent a page of the current state, and whose next one was not asked for yet. In order. */
+  /** Watches that were sent a page of the current state and have not requested the next, oldest first. */
   readonly #paging = new Set<RequestId>();
-  /** Version of what the node has applied, as far as the client was told. */
+  /** The version of the applied positions that the client last received. */
   #seenVersion = -1;
   #greeted = false;
+  #knowsAddedFields = false;
   #ended = false;
   /** New requests are answered with STOPPING, and the goodbye follows the last answer. */
   #stopping = false;
@@ -82,6 +83,7 @@ export class ClientConnection implements RequestOwner {
 
   constructor(socket: ClientSocket, host: ConnectionHost, heardBytes: () => number = () => 0, caller: Caller = anyone) {
     this.#caller = caller;
+    this.#source = new RequestSource(this, caller);
     this.#socket = socket;
     this.#host = host;
     this.#heardBytes = heardBytes;
@@ -93,15 +95,12 @@ export class ClientConnection implements RequestOwner {
       nextTurn: (run) => host.nextTurn(run),
       onLow: () => {
         this.#askForPage();
-        this.#inbox.takeIn();
+        this.#inbox.read();
       },
     });
-    this.#inbox = new Inbox(socket, {
-      nowMs: () => host.nowMs(),
-      turn: () => host.turn(),
-      nextTurn: (run) => host.nextTurn(run),
+    this.#inbox = new Inbox(socket, host, {
       isHeld: () => this.#outbox.stuck,
-      handle: (message) => this.#handle(message),
+      handle: (message, nowMs) => this.#handle(message, nowMs),
     });
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
     socket.on('pong', () => this.#heard());
@@ -112,13 +111,10 @@ export class ClientConnection implements RequestOwner {
     });
   }
 
-  get greeted(): boolean {
-    return this.#greeted;
-  }
-
-  /** Open requests, watches included. */
-  get openCount(): number {
-    return this.#open.size;
+  onCredit(queue: number, requests: number): void {
+    if (!this.#knowsAddedFields) return;
+    this.#outbox.push({ kind: 'credit', queue, requests: Math.min(requests, this.#host.limits.requestsOpenMax) });
+    this.#host.touched(this);
   }
 
   onAnswer(requestId: RequestId, answer: NodeAnswer): void {
@@ -130,11 +126,13 @@ export class ClientConnection implements RequestOwner {
     }
     if (answer.kind === 'error') this.#host.countError(answer.code);
     this.#tellSeen();
-    this.#outbox.push({ kind: 'answer', requestId, answer });
+    if (!this.#knowsAddedFields) this.#outbox.push({ kind: 'answer', requestId, answer: withoutAddedFields(answer) });
+    else
+      this.#outbox.push(answer === rejection ? { kind: 'rejected', requestId } : { kind: 'answer', requestId, answer });
     this.#host.touched(this);
   }
 
-  /** Sends what the turn came to. */
+  /** Sends the responses of this turn. */
   flush(): void {
     this.#outbox.flush();
     if (this.#outbox.low) this.#askForPage();
@@ -147,7 +145,7 @@ export class ClientConnection implements RequestOwner {
     if (this.#greeted && !this.#ended && !this.#outbox.stuck) this.#outbox.sendFrame(frame);
   }
 
-  /** Called every now and then: pings, and ends what is dead, stuck or never said hello. */
+  /** Called periodically. Pings an idle client, and disconnects one that is silent, does not read or has sent no hello. */
   check(nowMs: number): void {
     const { handshakeMs, pingMs, slowConsumerMs } = this.#host.limits;
     if (this.#outbox.stuck) {
@@ -172,13 +170,13 @@ export class ClientConnection implements RequestOwner {
     }
   }
 
-  /** What is open is still answered, unless {@link goodbye} comes first. */
+  /** Open requests still get their responses, unless {@link goodbye} comes first. */
   stop(): void {
     this.#stopping = true;
     this.#leaveIfIdle();
   }
 
-  /** The last message, and the end. */
+  /** Sends the last message and closes the connection. */
   goodbye(code: ErrorCode, detail: string): void {
     if (this.#ended) return;
     this.#host.countGoodbye(code);
@@ -195,7 +193,7 @@ export class ClientConnection implements RequestOwner {
     this.#terminateUnlessSending(this.#socket.bufferedAmount);
   }
 
-  /** What is on its way over a slow line is not cut off. */
+  /** Data that is still moving over a slow link may finish. */
   #terminateUnlessSending(unsentBytes: number): void {
     this.#host.later(closeMsMax, () => {
       const { bufferedAmount } = this.#socket;
@@ -224,7 +222,7 @@ export class ClientConnection implements RequestOwner {
     }
   }
 
-  #handle(message: ClientMessage | RefusedRequest): void {
+  #handle(message: ClientMessage | RefusedRequest, nowMs: number): void {
     if (!this.#greeted) {
       if (message.kind === 'hello') this.#greet(message);
       else this.goodbye('MALFORMED_FRAME', 'the first message must be a hello');
@@ -235,14 +233,18 @@ export class ClientConnection implements RequestOwner {
         this.goodbye('MALFORMED_FRAME', 'the client sent a second hello');
         return;
       case 'request':
-        this.#request(message);
+        this.#request(message, nowMs);
         return;
       case 'refused':
         this.#refuse(message.requestId, message.code, message.detail);
         return;
       case 'cancel':
         if (message.requestId === knowsLaterTypes.requestId) this.#outbox.isEarlier = false;
+        else if (message.requestId === knowsAddedFields.requestId) this.#announceFeatures();
         else this.#cancel(message.requestId);
+        return;
+      case 'dropped':
+        this.#host.requests.countRejections('client', message.count);
         return;
       case 'ping':
         this.#outbox.push({ kind: 'pong', nonce: message.nonce });
@@ -267,26 +269,34 @@ export class ClientConnection implements RequestOwner {
       this.#greeted = true;
       this.#outbox.push(this.#host.welcome());
       this.#tellSeen();
-      this.#outbox.flush();
+      // Sent at the end of the turn, so that the features arrive in the same frame.
+      this.#host.touched(this);
     }
   }
 
-  #request(message: RequestMessage): void {
+  #announceFeatures(): void {
+    if (!this.#knowsAddedFields) this.#outbox.push(nodeFeatures);
+    this.#knowsAddedFields = true;
+    this.#host.touched(this);
+  }
+
+  #request(message: RequestMessage, nowMs: number): void {
     const { requests, limits } = this.#host;
     const { requestId } = message;
     const isWatch = message.operation.kind === 'watch';
-    if (this.#open.has(requestId)) {
+    const openMax = (isRenewal(message.operation) ? renewalSlack : 1) * limits.requestsOpenMax;
+    if (this.#source.find(requestId) !== null) {
       this.goodbye('MALFORMED_FRAME', `request ID ${requestId} is already in use`);
     } else if (this.#stopping) {
       this.#refuse(requestId, 'STOPPING', 'the node is shutting down');
     } else if (isWatch && this.#watches.size >= limits.watchesMax) {
-      // Watches do not come to an end by themselves: who repeated this one later would do so for ever.
+      // Watches do not end by themselves, so a client that was told to retry would do so forever.
       this.#refuse(
         requestId,
         'LIMIT_EXCEEDED',
         `this connection has reached its limit of ${limits.watchesMax} watches; close some, or raise clientLimits.watchesMax on the nodes`,
       );
-    } else if (!isWatch && this.#open.size - this.#watches.size >= limits.requestsOpenMax) {
+    } else if (!isWatch && this.#callCount >= openMax) {
       this.#refuse(
         requestId,
         'OVERLOADED',
@@ -295,11 +305,11 @@ export class ClientConnection implements RequestOwner {
     } else {
       this.#host.countRequest(message.operation.kind);
       if (isWatch) this.#watches.add(requestId);
-      this.#open.set(requestId, requests.open(this, requestId, message, this.#caller));
+      requests.submit(this.#source, message, nowMs);
     }
   }
 
-  /** Before an answer, so that a client that has the answer also knows what it rests on. */
+  /** Precedes a response, so that the client knows which positions the response reflects. */
   #tellSeen(): void {
     const version = this.#host.seenVersion();
     if (version === this.#seenVersion) return;
@@ -314,7 +324,7 @@ export class ClientConnection implements RequestOwner {
   }
 
   #cancel(requestId: RequestId): void {
-    const handle = this.#open.get(requestId);
+    const handle = this.#source.find(requestId)?.handle;
     if (handle === undefined) return;
     this.#forget(requestId);
     this.#host.requests.cancel(handle);
@@ -322,23 +332,27 @@ export class ClientConnection implements RequestOwner {
   }
 
   #forget(requestId: RequestId): void {
-    this.#open.delete(requestId);
+    if (this.#watches.size === 0) return;
     this.#watches.delete(requestId);
     this.#paging.delete(requestId);
   }
 
-  /** One page at a time, whatever the number of watches: a client that reads is never behind by more than it may be. */
+  /** Requests one page at a time for all watches, so that a client that keeps reading stays within its limit. */
   #askForPage(): void {
     const [requestId] = this.#paging;
     if (requestId === undefined) return;
     this.#paging.delete(requestId);
-    const handle = this.#open.get(requestId);
+    const handle = this.#source.find(requestId)?.handle;
     if (handle !== undefined) this.#host.requests.watchReady(handle);
   }
 
+  get #callCount(): number {
+    return this.#source.open.size - this.#watches.size;
+  }
+
   #leaveIfIdle(): void {
-    // A watch goes on elsewhere from its cursor.
-    if (this.#open.size === this.#watches.size) this.goodbye('STOPPING', 'the node is shutting down');
+    // A watch resumes on another node from its cursor.
+    if (this.#callCount === 0) this.goodbye('STOPPING', 'the node is shutting down');
   }
 
   #heard(): void {
@@ -351,8 +365,7 @@ export class ClientConnection implements RequestOwner {
     this.#ended = true;
     this.#inbox.clear();
     this.#outbox.drop();
-    for (const [, handle] of this.#open.entries()) this.#host.requests.cancel(handle);
-    this.#open.clear();
+    for (const { handle } of this.#source.open.all()) this.#host.requests.cancel(handle);
     this.#watches.clear();
     this.#paging.clear();
     this.#host.ended(this);

@@ -185,7 +185,7 @@ describe('bad input', () => {
 
   test.each([
     ['an unknown operation', '91960101c0c0917fc0', 'UNKNOWN_OPERATION'],
-    ['an unknown field of a request', '91970101c0c0910dc0c0', 'UNKNOWN_FIELD'],
+    ['an unknown field of a request', '91980101c0c0910dc0c0c0', 'UNKNOWN_FIELD'],
     ['an unknown field of an operation', '91960101c0c0920dc0c0', 'UNKNOWN_FIELD'],
   ])('%s is refused by itself and the connection goes on', async (_, frame, code) => {
     const server = await start();

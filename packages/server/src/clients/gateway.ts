@@ -10,13 +10,14 @@ import {
   type SeenMessage,
   type ServerMessage,
 } from '@skerry/protocol';
+import { closeReason } from '@skerry/sockets';
 import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry, ReplicaLimits, Seen } from '@skerry/replica';
 import { WebSocketServer } from 'ws';
 import { tokenOf } from '../access/callers.ts';
 import { anyone, type Caller } from '../access/table.ts';
 import type { ClientLimits } from '../limits.ts';
 import { foreignPage, Origins } from '../origins.ts';
-import { closeReason } from '../peers/handshake.ts';
+import { untilDrained } from '../poll.ts';
 import { originForm, pathOf } from '../request-path.ts';
 import type { OpenRequests } from '../requests.ts';
 import { ClientConnection, goodbyeCloseCode, type ConnectionHost } from './connection.ts';
@@ -64,6 +65,7 @@ export class ClientGateway implements ConnectionHost {
   #refusing = true;
   /** Said to whoever connects while nobody is served; null: the connection is refused. */
   #absence: GoodbyeMessage | null = null;
+  readonly backlog: ConnectionHost['backlog'] = new Set();
   /** Requests by operation, error answers and goodbyes by code, since the start. */
   readonly requestCounts: Map<string, number> = new Map();
   readonly errorCounts: Map<string, number> = new Map();
@@ -105,6 +107,8 @@ export class ClientGateway implements ConnectionHost {
   /** Until {@link start}, whoever connects is told why nobody is served. */
   turnAway(absence: Pick<GoodbyeMessage, 'code' | 'detail'>): void {
     this.#absence = { kind: 'goodbye', ...absence };
+    this.#refusing = true;
+    for (const connection of this.#connections) connection.stop();
   }
 
   /** An HTTP client wants to go on by WebSocket. */
@@ -176,13 +180,10 @@ export class ClientGateway implements ConnectionHost {
    * A planned stop: requests that are open are answered, then clients are told to move. After `drainMs` they are told
    * whatever is open.
    */
-  async stop(drainMs: number): Promise<void> {
+  async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
     this.#refusing = true;
     for (const connection of this.#connections) connection.stop();
-    const deadlineMs = performance.now() + drainMs;
-    while (this.#connections.size > 0 && performance.now() < deadlineMs) {
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+    await untilDrained(() => this.#connections.size === 0, drainMs, isRemoved);
     for (const connection of this.#connections) connection.goodbye('STOPPING', 'the node is shutting down');
     this.#stopChecking();
     this.#sockets.close();

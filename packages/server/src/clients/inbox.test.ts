@@ -1,9 +1,10 @@
 import type { ClientMessage } from '@skerry/protocol';
 import { beforeEach, expect, test } from 'vitest';
 import { SlowSocket } from '../testing/slow-socket.ts';
-import { Inbox } from './inbox.ts';
+import { Inbox, type InboxHost } from './inbox.ts';
 
 let socket: SlowSocket;
+let host: InboxHost;
 let inbox: Inbox;
 let nowMs: number;
 let turn: number;
@@ -19,10 +20,8 @@ beforeEach(() => {
   turns = [];
   held = false;
   handled = [];
-  inbox = new Inbox(socket, {
-    nowMs: () => nowMs,
-    turn: () => turn,
-    nextTurn: (run) => turns.push(run),
+  host = { nowMs: () => nowMs, turn: () => turn, nextTurn: (run) => turns.push(run), backlog: new Set() };
+  inbox = new Inbox(socket, host, {
     isHeld: () => held,
     handle: (message) => {
       nowMs += 0.1;
@@ -60,13 +59,21 @@ test('a client that does not read its answers is asked for nothing more, and goe
   nextTurn();
   expect(handled.length).toBe(32);
   held = false;
-  inbox.takeIn();
+  inbox.read();
   while (turns.length > 0) nextTurn();
   expect(handled.length).toBe(100);
   expect(socket.paused).toBe(false);
 });
 
-test('who sends little is neither paused nor kept waiting', () => {
+test('clients with a backlog share one turn, so that their number does not delay heartbeats', () => {
+  const reader = { isHeld: () => false, handle: () => void (nowMs += 0.001) };
+  for (let count = 0; count < 50; count++) new Inbox(new SlowSocket(), host, reader).add(pings(0, 5_000));
+  const startMs = nowMs;
+  nextTurn();
+  expect(nowMs - startMs).toBeLessThan(5);
+});
+
+test('a client that sends little is neither paused nor kept waiting', () => {
   for (let at = 0; at < 10; at++) {
     inbox.add(pings(at, 1));
     expect(handled.length).toBe(at + 1);

@@ -1,80 +1,95 @@
-import { Fifo } from '@skerry/base';
 import type { ClientMessage, RefusedRequest } from '@skerry/protocol';
 import type { ClientSocket } from './client-socket.ts';
 
 type Message = ClientMessage | RefusedRequest;
 
-/** For so long a node takes in what one client asks; then it is the turn of the others. */
-const takeMsMax = 2;
-/** Between two looks at the clock. */
-const takenAtOnce = 16;
+/** The time per turn for one client's messages, and for those of all clients that have a backlog. Raft gets the rest of the turn. */
+const sliceMsMax = 2;
+const turnMsMax = 4;
+/** Messages between two readings of the clock. */
+const batchSize = 16;
 
-export interface InboxOptions {
-  readonly nowMs: () => number;
-  /** Tells turns apart. */
-  readonly turn: () => number;
-  /** Runs it once the answers of this turn are on their way. */
-  readonly nextTurn: (run: () => void) => void;
-  /** While it is true nothing is taken in: the client does not read what it is answered. */
+export interface InboxHost {
+  /** Milliseconds from any origin; never goes back. */
+  nowMs(): number;
+  /** Identifies the current iteration of the event loop. */
+  turn(): number;
+  /** Calls `run` after the responses of this turn have been sent. */
+  nextTurn(run: () => void): void;
+  /** The inboxes of this node that continue in the next turn. */
+  readonly backlog: Set<Inbox>;
+}
+
+export interface InboxReader {
+  /** True while the client does not read its responses, so that no more requests are taken. */
   readonly isHeld: () => boolean;
-  readonly handle: (message: Message) => void;
+  readonly handle: (message: Message, nowMs: number) => void;
 }
 
 /**
- * What one client sent and the node has not looked at yet. Thousands of requests fit into one packet: to answer all at once would keep
- * everybody else waiting, and the answers in memory, whether the client reads them or not.
+ * The frames that one client has sent and the node has not handled yet. One packet can hold thousands of requests. Handling them in one
+ * turn would delay heartbeats and other clients, and would keep all the responses in memory.
  */
 export class Inbox {
   readonly #socket: Pick<ClientSocket, 'pause' | 'resume'>;
-  readonly #options: InboxOptions;
-  readonly #waiting: Fifo<Message> = new Fifo();
-  /** What was taken in during one turn. */
-  #taken: { readonly turn: number; readonly endMs: number; count: number } = { turn: Number.NaN, endMs: 0, count: 0 };
+  readonly #host: InboxHost;
+  readonly #reader: InboxReader;
+  #frames: (readonly Message[])[] = [];
+  /** The next message of the first frame. */
+  #next = 0;
+  /** The turn of the last call to {@link read}, when its slice ends, and how many messages it has handled. */
+  #turn = Number.NaN;
+  #endMs = 0;
+  #count = 0;
   #isPaused = false;
-  #isDue = false;
 
-  constructor(socket: Pick<ClientSocket, 'pause' | 'resume'>, options: InboxOptions) {
+  constructor(socket: Pick<ClientSocket, 'pause' | 'resume'>, host: InboxHost, reader: InboxReader) {
     this.#socket = socket;
-    this.#options = options;
+    this.#host = host;
+    this.#reader = reader;
   }
 
-  add(messages: readonly Message[]): void {
-    for (const message of messages) this.#waiting.push(message);
-    this.takeIn();
+  add(frame: readonly Message[]): void {
+    if (frame.length > 0) this.#frames.push(frame);
+    this.read();
   }
 
-  /** Handles what there is time for. The client is heard again when nothing waits any more. */
-  takeIn(): void {
-    const { nowMs, turn, isHeld, handle } = this.#options;
-    if (this.#taken.turn !== turn()) this.#taken = { turn: turn(), endMs: nowMs() + takeMsMax, count: 0 };
-    const taken = this.#taken;
-    while (this.#waiting.size > 0 && !isHeld() && (taken.count % takenAtOnce !== 0 || nowMs() < taken.endMs)) {
-      const message = this.#waiting.peek() as Message;
-      this.#waiting.shift();
-      taken.count++;
-      handle(message);
+  /** Handles as many messages as this turn has time for. The socket stays paused while any are left. */
+  read(): void {
+    const host = this.#host;
+    const { isHeld, handle } = this.#reader;
+    if (this.#frames.length === 0) return;
+    let nowMs = host.nowMs();
+    if (this.#turn !== host.turn()) {
+      this.#turn = host.turn();
+      this.#endMs = nowMs + Math.min(sliceMsMax, turnMsMax / (host.backlog.size + 1));
+      this.#count = 0;
     }
-    this.#pause(this.#waiting.size > 0);
-    if (this.#waiting.size > 0 && !isHeld()) this.#goOnLater();
+    for (let frame = this.#frames[0]; frame !== undefined && !isHeld(); frame = this.#frames[0]) {
+      if (this.#count > 0 && this.#count % batchSize === 0 && (nowMs = host.nowMs()) >= this.#endMs) break;
+      const message = frame[this.#next++] as Message;
+      if (this.#next === frame.length) {
+        this.#frames.shift();
+        this.#next = 0;
+      }
+      this.#count++;
+      handle(message, nowMs);
+    }
+    const isLeft = this.#frames.length > 0;
+    if (isLeft && !this.#isPaused) this.#socket.pause();
+    else if (!isLeft && this.#isPaused && !isHeld()) this.#socket.resume();
+    this.#isPaused = isLeft;
+    if (!isLeft || isHeld() || host.backlog.has(this)) return;
+    host.backlog.add(this);
+    host.nextTurn(this.#continue);
   }
 
   clear(): void {
-    this.#waiting.clear();
+    this.#frames = [];
   }
 
-  #goOnLater(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
-    this.#options.nextTurn(() => {
-      this.#isDue = false;
-      this.takeIn();
-    });
-  }
-
-  #pause(isPaused: boolean): void {
-    if (isPaused === this.#isPaused) return;
-    this.#isPaused = isPaused;
-    if (isPaused) this.#socket.pause();
-    else if (!this.#options.isHeld()) this.#socket.resume();
-  }
+  readonly #continue = (): void => {
+    this.#host.backlog.delete(this);
+    this.read();
+  };
 }

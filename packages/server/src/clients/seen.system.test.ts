@@ -1,4 +1,5 @@
 import { nodeId, partitionId, regionId, replicaId } from '@skerry/base';
+import { knowsAddedFields, protocolVersion } from '@skerry/protocol';
 import type { RegionDirectoryEntry, Seen } from '@skerry/replica';
 import { afterEach, describe, expect, test } from 'vitest';
 import { TestClient } from '../testing/test-client.ts';
@@ -113,6 +114,22 @@ describe('a client', () => {
     client.send({ kind: 'request', requestId: 1, operation, timeoutMs: 50, after });
     await until('the request', () => server.replica.of('request').length === 1);
     expect(server.replica.of('request')[0]?.request).toMatchObject({ operation, timeoutMs: 50, after });
+  });
+
+  test('gets the features with the welcome, and behind on a list, only if it has asked for them', async () => {
+    const server = await start();
+    server.replica.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false, behind: true });
+    const [old, current] = [await TestClient.greeted(server.clientUrl), await TestClient.open(server.clientUrl)];
+    current.send({ kind: 'hello', protocolVersion, cluster: null }, knowsAddedFields);
+    for (const client of [old, current]) {
+      await until('a welcome', () => client.of('welcome').length === 1);
+      expect(client.of('features')).toHaveLength(client === current ? 1 : 0);
+      client.request(1, { kind: 'list', prefix: '', after: '', limit: 1, consistent: false, keysOnly: false });
+      await until('the page', () => client.of('answer').length === 1);
+      expect('behind' in client.of('answer')[0]!.answer).toBe(client === current);
+    }
+    const firstFrame = current.messages.slice(0, current.frameSizes[0]).map(({ kind }) => kind);
+    expect(firstFrame).toEqual(expect.arrayContaining(['welcome', 'features']));
   });
 
   test('is told of the regions and where they take clients, without those that were evicted', async () => {

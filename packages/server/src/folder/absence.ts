@@ -1,4 +1,5 @@
 import type { ErrorCode } from '@skerry/protocol';
+import type { ServerConfig } from '../config.ts';
 
 /** Why a node that runs serves nobody, and what to do about it: for `/readyz`, the log, and clients. */
 export interface Absence {
@@ -10,12 +11,15 @@ export interface Absence {
 export const starting: Absence = { code: 'STOPPING', detail: 'the node is starting' };
 
 /** `knownBy` has met the node with another folder. */
-export function lostFolder(node: string, knownBy: string): Absence {
+export function lostFolder({ node, autoJoin }: Pick<ServerConfig, 'node' | 'autoJoin'>, knownBy: string): Absence {
+  const remedy = autoJoin
+    ? 'this happens automatically once every partition has a healthy majority, unless the directory holds outdated data, which needs --rebuild'
+    : 'start it with --rebuild';
   return {
     code: 'WRONG_INCARNATION',
     detail:
       `${node} has lost its data: ${knownBy} knows it with a different data directory. It cannot vote or serve requests until it is rebuilt ` +
-      'from its peers: start it with --rebuild. If the region has lost its quorum, see docs/lost-disks.md',
+      `from its peers: ${remedy}. If the region has lost its quorum, see docs/lost-disks.md`,
   };
 }
 
@@ -46,5 +50,12 @@ export function joining(node: string): Absence {
     detail:
       `${node} is joining the region and has not caught up yet. ` +
       'If skerry member ls does not list it, run skerry member add or skerry member replace',
+  };
+}
+
+export function removed(node: string): Absence {
+  return {
+    code: 'NO_LEADER',
+    detail: `${node} was removed from its region and serves no requests. Stop it, or add it again with skerry member add`,
   };
 }

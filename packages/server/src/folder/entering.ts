@@ -11,11 +11,12 @@ const orderMs = 10_000;
 
 /**
  * Resolves once this node has applied all that was committed when this was called: only then is a consistent read of all
- * partitions answered. Never, if the node is not taken in.
+ * partitions answered. If the node is not admitted, it resolves only once `isStopped`.
  */
-export async function untilWhole(requests: OpenRequests): Promise<void> {
+export async function untilWhole(requests: OpenRequests, isStopped = (): boolean => false): Promise<void> {
   const operation = { kind: 'list', prefix: '', after: '', limit: 1, consistent: true, keysOnly: true } as const;
-  while ((await requests.ask({ operation, timeoutMs: null }, null).answer).kind !== 'list') await delay(askAgainMs);
+  while (!isStopped() && (await requests.ask({ operation, timeoutMs: null }, null).answer).kind !== 'list')
+    await delay(askAgainMs);
 }
 
 /** False: the region is known here, and `node` is not in it. */

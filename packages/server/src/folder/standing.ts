@@ -5,7 +5,7 @@ import { starting, type Absence } from './absence.ts';
 export interface Face {
   /** From now on everybody is served. */
   start(): void;
-  /** Whoever asks until then is told this. */
+  /** Rejects new requests with this reason until {@link start}. Open requests finish, and watches end. */
   turnAway(absence: Absence): void;
 }
 
@@ -14,6 +14,8 @@ export class Standing {
   readonly #faces: readonly Face[];
   readonly #log: Logger;
   #absence: Absence | null = starting;
+  /** Counts only once the node has begun to serve: a node that joins is not a member at first, either. */
+  #removal: Absence | null = null;
 
   constructor(faces: readonly Face[], log: Logger) {
     this.#faces = faces;
@@ -22,12 +24,28 @@ export class Standing {
 
   /** null: it serves. */
   get absence(): Absence | null {
-    return this.#absence;
+    return this.#absence ?? this.#removal;
   }
 
   serve(): void {
     this.#absence = null;
-    for (const face of this.#faces) face.start();
+    this.#open();
+  }
+
+  /** Null: the node is a member. */
+  setRemoval(removal: Absence | null): void {
+    if (removal?.detail === this.#removal?.detail) return;
+    this.#removal = removal;
+    if (this.#absence === null) this.#open();
+  }
+
+  #open(): void {
+    const removal = this.#removal;
+    if (removal !== null) this.#log.warn({ code: removal.code }, `not ready: ${removal.detail}`);
+    for (const face of this.#faces) {
+      if (removal === null) face.start();
+      else face.turnAway(removal);
+    }
   }
 
   /** Has no effect once the node serves. Says the same thing once, however often it is found. */

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { auditRoutes, markAudited } from '../access/audit-routes.ts';
+import { auditRoutes, auditUnauthenticated, markAudited } from '../access/audit-routes.ts';
 import { callerOf, requireOperate, senderOf, setCaller } from '../access/callers.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import {
@@ -28,6 +28,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
   const { table, audit } = access;
 
   auditRoutes(app, audit, '/v1/access/');
+  auditUnauthenticated(app, audit);
 
   /** Throws unless the caller may administer; the rest of the request is the node's own. */
   const enter = (request: FastifyRequest): void => {
@@ -53,7 +54,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
       record === null
         ? ({ kind: 'delete', key, consistent: true } as const)
         : ({ kind: 'set', key, value: utf8Encode(JSON.stringify(record)), consistent: true } as const);
-    const { answer } = await asking.write(reply, operation, { key, timeoutMs });
+    const answer = await asking.write(reply, operation, { key, timeoutMs });
     requireInTime(expectAnswer(answer, 'key'));
   };
   /** From now on every node asks for tokens, also one that was started without any. */

@@ -100,7 +100,7 @@ function answerNowhere({ method, url }: FastifyRequest, reply: FastifyReply, met
 
 /** What is passed over in silence here would store another value than was meant: a part as the whole, or packed bytes. */
 function requireWhole({ method, headers }: FastifyRequest): void {
-  if (method !== 'PUT' && method !== 'POST') return;
+  if (method !== 'PUT' && method !== 'POST' && method !== 'PATCH') return;
   const encoding = headers['content-encoding'] ?? '';
   // Some programs say the charset there, which packs nothing.
   if (!/^(identity|utf-?8)?$/i.test(encoding.trim()))

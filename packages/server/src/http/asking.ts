@@ -1,13 +1,32 @@
 import type { RegionId } from '@skerry/base';
-import { acknowledgement, partitionOf, ticketText } from '@skerry/protocol';
-import type { Answer, ClientRequest, ReadOperation, Seen, WriteOperation } from '@skerry/replica';
+import {
+  acknowledgement,
+  partitionOf,
+  ticketText,
+  type After,
+  type Idempotency,
+  type RegionCount,
+} from '@skerry/protocol';
+import {
+  idempotencyFeature,
+  type Answer,
+  type ClientRequest,
+  type ReadOperation,
+  type Seen,
+  type WriteOperation,
+  type KeyAnswer,
+  type ValueType,
+} from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { callerOf } from '../access/callers.ts';
-import type { Caller } from '../access/table.ts';
+import { keysNamedBy } from '../access/decide.ts';
+import type { ClientLimits } from '../limits.ts';
 import type { OpenRequests } from '../requests.ts';
-import { CatchUp, catchUpMs } from './catch-up.ts';
+import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
-import type { Patience } from './parameters.ts';
+import { idempotencyOf } from './idempotency.ts';
+import { readParameters, patienceOf, type Parameters } from './parameters.ts';
+import { requireFresh } from './replies.ts';
 import { HttpSessions } from './session.ts';
 
 export interface AskingOptions {
@@ -17,32 +36,40 @@ export interface AskingOptions {
   /** The region's cluster time, in whole milliseconds. */
   readonly clusterNowMs: () => number;
   readonly partitionCount: number;
+  readonly limits: Pick<ClientLimits, 'idempotencyKeepMs'>;
   readonly countRequest: (operation: string) => void;
   /** What this node has applied. */
   readonly seen: () => Seen;
 }
 
-type KeyRead = Extract<ReadOperation, { kind: 'get' | 'read' }>;
-type ListRead = Extract<ReadOperation, { kind: 'list' }>;
-
-/** `behind`: the answer may be older than what the caller's session has seen elsewhere. */
-export interface Judged {
-  readonly answer: Answer;
-  readonly behind: boolean;
+export interface WriteOptions {
+  /** The first key of the operation. */
+  readonly key: string;
+  readonly timeoutMs: number | null;
+  readonly idempotency?: Idempotency | undefined;
 }
+
+type KeyTarget = { readonly key: string } & (
+  | { readonly kind: 'get' }
+  | { readonly kind: 'read'; readonly type: ValueType }
+);
+type ListRead = Extract<ReadOperation, { kind: 'list' | 'conflicts' | 'history' | 'range' }>;
+
+/** How long the node waits for what a session has seen, unless a key read has a timeout. The client library uses the same default. */
+const catchUpMs = 1_000;
 
 const stopping = { kind: 'error', code: 'STOPPING', detail: 'the node is shutting down' } as const;
 
 /** Puts HTTP requests to the replica. A caller that goes away is not answered: its promise stays open and is forgotten. */
 export class Asking {
   readonly #options: AskingOptions;
-  readonly #catchUp: CatchUp;
   readonly #sessions: HttpSessions;
   /** Requests that wait for an answer, each with what gives it one. */
   readonly #open = new Set<() => void>();
   #isStopped = false;
   /** What callers hear is put together from all that was done for them. */
   readonly #tokens = new WeakMap<FastifyReply, CausalToken>();
+  readonly #regions = new WeakMap<FastifyReply, RegionCount>();
 
   constructor(options: AskingOptions) {
     this.#options = options;
@@ -51,10 +78,6 @@ export class Asking {
       acknowledge: (next) => {
         if (!this.#isStopped) options.requests.ask(acknowledgement({ ...next, region: this.region as RegionId }), null);
       },
-    });
-    this.#catchUp = new CatchUp({
-      ...options,
-      ask: (reply, request) => this.#put(reply, { request, caller: null }, () => {}),
     });
   }
 
@@ -72,105 +95,93 @@ export class Asking {
     for (const end of this.#open) end();
   }
 
+  /** Reads the query of a route that also accepts `regions`, which then applies to every call that is made for the request. */
+  parameters(reply: FastifyReply, names: readonly (keyof Parameters)[]): Parameters {
+    const parameters = readParameters(reply.request.url, [...names, 'regions']);
+    if (parameters.regions !== undefined) this.#regions.set(reply, parameters.regions);
+    return parameters;
+  }
+
+  /** The request's idempotency key, scoped to `target`. `isRequired`: reject the request if the region cannot honor the key. */
+  idempotency(reply: FastifyReply, target: string, isRequired = false): Idempotency | undefined {
+    if (reply.request.headers['idempotency-key'] === undefined) return undefined;
+    const { limits, requests } = this.#options;
+    const isSupported = requests.regionKnows(idempotencyFeature);
+    return idempotencyOf(reply, { target, keepMs: limits.idempotencyKeepMs, isSupported, isRequired });
+  }
+
+  /** The initial partition of a key. */
+  partitionOf(key: string): number {
+    return partitionOf(key, this.#options.partitionCount);
+  }
+
   read(reply: FastifyReply, operation: ClientRequest['operation'], timeoutMs: number | null): Promise<Answer> {
-    return this.#ask(reply, { operation, timeoutMs }, () => {});
+    return this.#ask(reply, { operation, timeoutMs });
   }
 
-  /**
-   * Waits for what the caller's session has seen elsewhere: until the deadline that the caller named, else for a moment; then for
-   * the answer.
-   */
-  async readKey(reply: FastifyReply, operation: KeyRead, { timeoutMs, isDefault }: Patience): Promise<Answer> {
-    const partition = partitionOf(operation.key, this.#options.partitionCount);
-    const token = this.#token(reply);
-    const askedMs = isDefault ? null : timeoutMs;
-    const after = askedMs === null ? null : token.after(partition);
-    const partitions = askedMs === null ? [partition] : [];
-    const { isHere } = await this.#wait(reply, token, { partitions, timeoutMs: askedMs });
-    const answer = await this.#ask(reply, { operation, timeoutMs, ...(after === null ? {} : { after }) }, () => {});
-    this.#tell(reply, token, { key: operation.key, answer });
-    return isHere ? answer : behindOf(answer);
+  /** Reads a key of any type. With a timeout of its own, the read may spend all of it waiting for what the session has seen. */
+  async readKey(reply: FastifyReply, target: KeyTarget, parameters: Parameters): Promise<KeyAnswer> {
+    const { key } = target;
+    const { consistent = true, r } = parameters;
+    const { timeoutMs, isDefault } = patienceOf(parameters);
+    const { after } = this.afterOf(reply, key);
+    const usesTimeout = after !== undefined && !isDefault && timeoutMs !== null;
+    const given = await this.#ask(reply, {
+      operation: { ...target, consistent, ...(r === undefined ? {} : { r }) },
+      timeoutMs,
+      ...(after && { after: usesTimeout ? { partitions: after.partitions, waitMs: null } : after }),
+    });
+    this.#tell(reply, { keys: [key], answer: given });
+    const answer = expectAnswer(given, 'key');
+    requireInTime(answer);
+    requireFresh(reply, answer, parameters);
+    return answer;
   }
 
-  async list(reply: FastifyReply, operation: ListRead, { timeoutMs, isDefault }: Patience): Promise<Judged> {
-    const token = this.#token(reply);
-    const askedMs = isDefault ? null : timeoutMs;
-    const { isHere, leftMs } = await this.#wait(reply, token, { partitions: token.partitions, timeoutMs: askedMs });
-    return { answer: await this.read(reply, operation, isDefault ? timeoutMs : leftMs), behind: !isHere };
+  /** Reads all partitions. */
+  list(reply: FastifyReply, operation: ListRead, timeoutMs: number | null): Promise<Answer> {
+    return this.#ask(reply, { operation, timeoutMs, ...this.afterOf(reply, null) });
   }
 
-  /** `key` is one that the operation writes. What shows a value, or judges one, first waits for what the session has seen. */
   async write(
     reply: FastifyReply,
     operation: WriteOperation,
-    { key, timeoutMs }: { key: string; timeoutMs: number | null },
-  ): Promise<Judged> {
-    const partition = partitionOf(key, this.#options.partitionCount);
-    const token = this.#token(reply);
-    const shows = operation.kind === 'swap' || operation.kind === 'update' || operation.kind === 'txn';
-    const { isHere, leftMs } = await this.#wait(reply, token, { partitions: shows ? [partition] : [], timeoutMs });
-    const answer = await this.#write(reply, operation, { partition, timeoutMs: leftMs });
-    this.#tell(reply, token, { key, answer });
-    return { answer: isHere ? answer : behindOf(answer), behind: !isHere };
-  }
-
-  /**
-   * Whether the node has what the caller's session has seen of a key (null: of all), at once, within a moment, or, where it
-   * is to be waited for, whenever that is.
-   */
-  hasSeen(reply: FastifyReply, key: string | null, msMax: number | null): Promise<boolean> {
-    const token = this.#token(reply);
-    const partitions = key === null ? token.partitions : [partitionOf(key, this.#options.partitionCount)];
-    return this.#reach(reply, token, { partitions, msMax });
-  }
-
-  /** Gives the node a moment to come as far as the caller's session, but at most half of the time that there is. */
-  async #wait(
-    reply: FastifyReply,
-    token: CausalToken,
-    { partitions, timeoutMs }: { readonly partitions: readonly number[]; readonly timeoutMs: number | null },
-  ): Promise<{ readonly isHere: boolean; readonly leftMs: number | null }> {
-    const late = partitions.filter((partition) => !this.#catchUp.has(partition, token.after(partition)));
-    if (late.length === 0) return { isHere: true, leftMs: timeoutMs };
-    const startMs = performance.now();
-    const msMax = timeoutMs === null ? catchUpMs : Math.min(catchUpMs, Math.floor(timeoutMs / 2));
-    const isHere = await this.#reach(reply, token, { partitions: late, msMax });
-    const leftMs = timeoutMs === null ? null : Math.max(0, Math.ceil(timeoutMs - (performance.now() - startMs)));
-    return { isHere, leftMs };
-  }
-
-  async #reach(
-    reply: FastifyReply,
-    token: CausalToken,
-    { partitions, msMax }: { readonly partitions: readonly number[]; readonly msMax: number | null },
-  ): Promise<boolean> {
-    const reached = partitions.map((partition) =>
-      this.#catchUp.reach(reply, partition, { after: token.after(partition), msMax }),
-    );
-    return (await Promise.all(reached)).every(Boolean);
-  }
-
-  async #write(
-    reply: FastifyReply,
-    operation: WriteOperation,
-    { partition, timeoutMs }: { partition: number; timeoutMs: number | null },
+    { key, timeoutMs, idempotency }: WriteOptions,
   ): Promise<Answer> {
-    const answer = await this.#attempt(reply, { operation, timeoutMs, partition });
-    if (!(answer.kind === 'error' && answer.code === 'SESSION_EXPIRED' && answer.ticket === undefined)) return answer;
-    // It was the only attempt, so nothing was applied.
-    return this.#attempt(reply, { operation, timeoutMs, partition });
+    // A consistent set or delete neither shows nor depends on the current value.
+    const isBlind = (operation.kind === 'set' || operation.kind === 'delete') && operation.consistent;
+    const keys = operation.kind === 'txn' ? keysNamedBy(operation) : [key];
+    const request = { operation, timeoutMs, ...(isBlind ? {} : this.afterOf(reply, keys.length > 1 ? null : key)) };
+    const attempt = { partition: this.partitionOf(key), idempotency };
+    let answer = await this.#attempt(reply, request, attempt);
+    // This was the only attempt, so nothing was applied.
+    if (answer.kind === 'error' && answer.code === 'SESSION_EXPIRED' && answer.ticket === undefined)
+      answer = await this.#attempt(reply, request, attempt);
+    this.#tell(reply, { keys, answer });
+    return answer;
   }
 
-  async #attempt(reply: FastifyReply, { operation, timeoutMs, partition }: Attempt): Promise<Answer> {
+  /** What the caller's session has seen of a key's partition (null: of all). HTTP has no state, so the node remembers failed waits. */
+  afterOf(reply: FastifyReply, key: string | null): { readonly after?: After } {
+    const partitions = this.#token(reply).after(key === null ? null : partitionOf(key, this.#options.partitionCount));
+    return partitions.length === 0 ? {} : { after: { partitions, waitMs: catchUpMs, once: true } };
+  }
+
+  async #attempt(
+    reply: FastifyReply,
+    request: ClientRequest,
+    { partition, idempotency }: { readonly partition: number } & Pick<WriteOptions, 'idempotency'>,
+  ): Promise<Answer> {
+    const { operation } = request;
     const write = this.#sessions.begin({
       partition,
       caller: callerOf(reply.request.raw)?.name ?? '',
       consistent: !('consistent' in operation) || operation.consistent,
     });
     const { client, sequence } = write.id;
-    const request: ClientRequest = { operation, id: write.id, timeoutMs };
     const ticket = ticketText({ region: this.region as RegionId, partition, client, sequence });
-    const answer = await this.#ask(reply, request, () => write.end(null), ticket);
+    const id = idempotency === undefined ? write.id : { ...write.id, idempotency };
+    const answer = await this.#ask(reply, { ...request, id }, { ticket, onGone: () => write.end(null) });
     write.end(answer);
     return answer;
   }
@@ -185,33 +196,32 @@ export class Asking {
   }
 
   /** What the caller sees rests on what the node has applied by now, and perhaps on its own pending write. */
-  #tell(reply: FastifyReply, token: CausalToken, { key, answer }: { key: string; answer: Answer }): void {
+  #tell(reply: FastifyReply, { keys, answer }: { keys: readonly string[]; answer: Answer }): void {
+    const token = this.#token(reply);
     const roots = this.#options.partitionCount;
-    const partition = partitionOf(key, roots);
-    const seen = this.#options.seen().partitions.find((candidate) => candidate.partition === partition);
+    const [key = ''] = keys;
+    const partitions = keys.map((one) => partitionOf(one, roots));
     if (answer.kind === 'key') token.wrote(answer);
-    if (seen !== undefined) token.fold(seen, answer.kind === 'key' ? { key, roots } : null);
+    for (const seen of this.#options.seen().partitions)
+      if (partitions.includes(seen.partition)) token.fold(seen, answer.kind === 'key' ? { key, roots } : null);
     reply.header(sessionHeader, token.toString());
   }
 
-  #ask(reply: FastifyReply, request: ClientRequest, onGone: () => void, ticket?: string): Promise<Answer> {
-    this.#options.countRequest(request.operation.kind);
-    return this.#put(reply, { request, caller: callerOf(reply.request.raw) }, onGone, ticket);
-  }
-
-  /** `caller` null: the node itself. */
-  async #put(
+  async #ask(
     reply: FastifyReply,
-    { request, caller }: { readonly request: ClientRequest; readonly caller: Caller | null },
-    onGone: () => void,
-    ticket?: string,
+    request: ClientRequest,
+    write?: { ticket: string; onGone: () => void },
   ): Promise<Answer> {
+    this.#options.countRequest(request.operation.kind);
     if (this.#isStopped) return stopping;
-    const { answer, cancel, end } = this.#options.requests.ask(request, caller);
-    const stop = (): void => end(ticket === undefined ? stopping : { ...stopping, ticket });
+    // A lease exists only in its own region.
+    const regions = request.operation.kind.startsWith('lease') ? undefined : this.#regions.get(reply);
+    const asked = regions === undefined ? request : { ...request, regions };
+    const { answer, cancel, end } = this.#options.requests.ask(asked, callerOf(reply.request.raw));
+    const stop = (): void => end(write === undefined ? stopping : { ...stopping, ticket: write.ticket });
     const gone = (): void => {
       cancel();
-      onGone();
+      write?.onGone();
       this.#open.delete(stop);
     };
     this.#open.add(stop);
@@ -221,17 +231,4 @@ export class Asking {
       this.#open.delete(stop);
     });
   }
-}
-
-interface Attempt {
-  readonly operation: WriteOperation;
-  readonly timeoutMs: number | null;
-  readonly partition: number;
-}
-
-/** What was read, or what a write left as it was or led to, may be older than what the session has seen. */
-function behindOf(answer: Answer): Answer {
-  if (answer.kind !== 'key' || answer.timeout) return answer;
-  const shows = answer.outcome === undefined || answer.outcome === 'refused' || answer.view !== undefined;
-  return shows ? { ...answer, behind: true } : answer;
 }

@@ -5,6 +5,7 @@ import type {
   HttpKeyResponse,
   HttpListResponse,
   HttpReceiptResponse,
+  HttpTxnResponse,
   HttpView,
   HttpWatchEvent,
 } from '@skerry/protocol';
@@ -13,11 +14,13 @@ import { HttpError, receiptAddress, ticketAddress } from './problem.ts';
 
 type Of<Kind extends Answer['kind']> = Extract<Answer, { kind: Kind }>;
 
+export function problemOf({ code, detail, ticket }: Of<'error'>): HttpError {
+  return new HttpError(code, detail, ticket === undefined ? {} : { ticket });
+}
+
 /** The answer if it is of this kind; an error becomes its problem, a timeout 504. */
 export function expectAnswer<Kind extends Exclude<Answer['kind'], 'error'>>(answer: Answer, kind: Kind): Of<Kind> {
-  if (answer.kind === 'error') {
-    throw new HttpError(answer.code, answer.detail, answer.ticket === undefined ? {} : { ticket: answer.ticket });
-  }
+  if (answer.kind === 'error') throw problemOf(answer);
   if (answer.kind !== kind) throw new Error(`expected a response of kind ${kind}, received ${answer.kind}`);
   return answer as Of<Kind>;
 }
@@ -27,10 +30,15 @@ export function requireInTime(answer: {
   readonly timeout: boolean;
   readonly outcome?: string;
   readonly ticket?: string;
+  readonly replicatedTo?: readonly string[];
 }): void {
   if (!answer.timeout) return;
   const outcome = answer.outcome ?? 'notApplied';
-  throw new HttpError('TIMEOUT', `outcome: ${outcome}`, {
+  const { replicatedTo } = answer;
+  const replicating =
+    replicatedTo === undefined ? '' : '; too few regions have confirmed the write, which continues to replicate';
+  throw new HttpError('TIMEOUT', `outcome: ${outcome}${replicating}`, {
+    ...(replicatedTo && { replicatedTo }),
     definite: outcome === 'notApplied',
     ...(answer.ticket === undefined ? {} : { ticket: answer.ticket }),
   });
@@ -47,6 +55,8 @@ export function keyBody(answer: KeyAnswer, region: string): HttpKeyResponse {
     ...(answer.receipt === undefined ? {} : { receipt: receiptAddress(answer.receipt) }),
     ...(answer.ticket === undefined ? {} : { ticket: ticketAddress(answer.ticket) }),
     ...(answer.behind === undefined ? {} : { behind: true }),
+    ...(answer.stalenessMs !== undefined && { stalenessMs: answer.stalenessMs }),
+    ...(answer.replicatedTo && { replicatedTo: answer.replicatedTo }),
     region,
   };
 }
@@ -60,7 +70,18 @@ export function keyAnswerOfTxn(answer: Of<'txn'>): KeyAnswer {
     value: null,
     version: answer.results[0]?.version ?? null,
     outcome: answer.outcome,
+    ...(answer.replicatedTo && { replicatedTo: answer.replicatedTo }),
     ...(answer.ticket === undefined ? {} : { ticket: answer.ticket }),
+  };
+}
+
+export function txnBody(answer: Of<'txn'>, region: string): HttpTxnResponse {
+  return {
+    succeeded: answer.succeeded,
+    results: answer.results.map(({ key, value, version }) => ({ key, ...textOf(value), version })),
+    ...(answer.behind && { behind: true }),
+    ...(answer.replicatedTo && { replicatedTo: answer.replicatedTo }),
+    region,
   };
 }
 
@@ -70,6 +91,8 @@ export function listBody(answer: Of<'list'>, region: string): HttpListResponse {
     next: answer.next,
     timeout: answer.timeout,
     region,
+    ...(answer.behind && { behind: true }),
+    ...(answer.stalenessMs !== undefined && { stalenessMs: answer.stalenessMs }),
   };
 }
 
@@ -78,6 +101,7 @@ export function watchBody(answer: WatchAnswer): HttpWatchEvent {
     events: answer.events.map(entryBody),
     cursor: answer.cursor,
     ...(answer.reset === undefined ? {} : { reset: answer.reset }),
+    ...(answer.behind && { behind: true }),
   };
 }
 
@@ -87,6 +111,7 @@ export function receiptBody(answer: Of<'receipt'>, region: string): HttpReceiptR
     ...(answer.reason === undefined ? {} : { reason: answer.reason }),
     version: answer.version,
     timeout: answer.timeout,
+    ...(answer.replicatedTo && { replicatedTo: answer.replicatedTo }),
     region,
   };
 }
@@ -95,6 +120,7 @@ export function conflictsBody(answer: Of<'conflicts'>): HttpConflictsResponse {
   return {
     entries: answer.entries.map(conflictBody),
     next: answer.next,
+    ...(answer.behind && { behind: true }),
   };
 }
 
@@ -123,14 +149,17 @@ function viewBody(view: ValueView): HttpView {
   return { type, ...Object.fromEntries(body) } as HttpView;
 }
 
-function textOf(value: Uint8Array | null): { readonly value: string | null; readonly encoding?: 'base64' } {
+export function textOf(value: Uint8Array | null): { readonly value: string | null; readonly encoding?: 'base64' } {
   if (value === null) return { value: null };
   const { texts, ...encoding } = textsOf([value]);
   return { value: texts[0] ?? '', ...encoding };
 }
 
 /** Text as it is; all as base64 if one of them is not UTF-8. */
-function textsOf(values: readonly Uint8Array[]): { readonly texts: readonly string[]; readonly encoding?: 'base64' } {
+export function textsOf(values: readonly Uint8Array[]): {
+  readonly texts: readonly string[];
+  readonly encoding?: 'base64';
+} {
   const texts: string[] = [];
   for (const value of values) {
     const text = utf8Decode(value);

@@ -33,14 +33,15 @@ describe('what a caller has seen', () => {
     token.fold(seen(0, [5, 300], 0));
     token.fold(seen(0, [7, 200], 0));
     expect(token.toString()).toBe('0:a-7+b-300:');
-    expect(token.after(0)).toEqual({
+    expect(token.after(0)[0]).toEqual({
+      partition: 0,
       positions: [
         { origin: 10, sequence: 7 },
         { origin: 11, sequence: 300 },
       ],
       dots: [],
     });
-    expect(token.after(1)).toBeNull();
+    expect(token.after(1)).toEqual([]);
   });
 
   test('has its own pending writes until a position covers them', () => {
@@ -51,7 +52,7 @@ describe('what a caller has seen', () => {
     token.fold(seen(0, [6, 0], 3));
     expect(token.toString()).toBe('0:a-6+b-0:1-4+2-1');
     token.wrote({ ...accepted(''), receipt: 'opaque' });
-    expect(token.after(0)?.dots).toEqual([
+    expect(token.after(0)[0]?.dots).toEqual([
       { replica: 1, sequence: 4 },
       { replica: 2, sequence: 1 },
     ]);
@@ -63,7 +64,8 @@ describe('what a caller has seen', () => {
     expect(token.toString()).toBe(text);
     token.fold(seen(0, [6, 0], 9));
     expect(token.toString()).toBe('3:a-1:ff-2/0:a-6+b-0:');
-    expect(CausalToken.parse(token.toString(), 4).after(3)).toEqual({
+    expect(CausalToken.parse(token.toString(), 4).after(3)[0]).toEqual({
+      partition: 3,
       positions: [{ origin: 10, sequence: 1 }],
       dots: [{ replica: 255, sequence: 2 }],
     });
@@ -72,7 +74,7 @@ describe('what a caller has seen', () => {
   test('stays short enough for a header, however many writes are pending', () => {
     const token = CausalToken.parse('', 4);
     for (let sequence = 1; sequence <= 150; sequence++) token.wrote(accepted(`000000000001-${sequence}`));
-    expect(token.after(0)?.dots.map(({ sequence }) => sequence)).toEqual(
+    expect(token.after(0)[0]?.dots.map(({ sequence }) => sequence)).toEqual(
       Array.from({ length: 100 }, (_, at) => at + 51),
     );
   });
@@ -88,9 +90,9 @@ describe('what a caller has seen', () => {
     expect(text.length).toBeGreaterThan(2_000);
     expect(text.length).toBeLessThanOrEqual(2_800);
     const again = CausalToken.parse(text, 1_024);
-    expect(again.partitions.at(-1)).toBe(199);
-    expect(again.after(0)).toBeNull();
-    expect(again.after(199)?.dots.at(-1)?.sequence).toBe(100);
+    expect(again.after(null).at(-1)?.partition).toBe(199);
+    expect(again.after(0)).toEqual([]);
+    expect(again.after(199)[0]?.dots.at(-1)?.sequence).toBe(100);
   });
 
   test.each([
@@ -126,7 +128,10 @@ describe('a session over HTTP', () => {
       expect(told[sessionHeader]).toBe('2:c-8+a-5+b-300:1-3');
     }
     await face.call('DELETE', `/v1/kv/${key}`, { headers });
-    const after = { positions: [{ origin: 12, sequence: 8 }], dots: [{ replica: 1, sequence: 3 }] };
+    const after = {
+      partitions: [{ partition: 2, positions: [{ origin: 12, sequence: 8 }], dots: [{ replica: 1, sequence: 3 }] }],
+      waitMs: null,
+    };
     expect(face.asked.map((request) => [request.operation.kind, request.after])).toEqual([
       ['set', undefined],
       ['get', after],
@@ -174,5 +179,9 @@ test('of a partition that has split, a token takes what is about the key alone',
   const [ofOther, ofKey] = [1, 2].map((rank) => rank * 2 ** 40 + 1);
   for (const sequence of [ofOther, ofKey]) token.wrote(accepted(`000000000001-${sequence}`));
   token.fold({ ...seen(0, [0, 0], ofKey!), positions: [shown(1, 7), shown(2, 9), shown(0, 7)] }, { key, roots: 1 });
-  expect(token.after(0)).toEqual({ positions: [shown(2, 9)], dots: [{ replica: 1, sequence: ofOther }] });
+  expect(token.after(0)[0]).toEqual({
+    partition: 0,
+    positions: [shown(2, 9)],
+    dots: [{ replica: 1, sequence: ofOther }],
+  });
 });

@@ -1,5 +1,5 @@
 import { type ReplicaId, replicaId } from '@skerry/base';
-import { parseReceipt } from '@skerry/protocol';
+import { parseReceipt, type After } from '@skerry/protocol';
 import { isOfKey, positionsOfKey, type Causality, type KeyAnswer, type Seen } from '@skerry/replica';
 import { HttpError } from './problem.ts';
 
@@ -49,16 +49,13 @@ export class CausalToken {
     return token;
   }
 
-  /** Those of which something has been seen. */
-  get partitions(): readonly number[] {
-    return [...this.#parts.keys()];
-  }
-
-  /** What a read of that partition waits for; null: nothing. */
-  after(partition: number): Causality | null {
-    const known = this.#parts.get(partition);
-    if (known === undefined) return null;
-    return { positions: Array.from(known.positions, ([origin, sequence]) => ({ origin, sequence })), dots: known.dots };
+  /** What has been seen of one partition, or of all if it is null. */
+  after(only: number | null): After['partitions'] {
+    return [...this.#parts].flatMap(([partition, { positions, dots }]) =>
+      only === null || only === partition
+        ? { partition, positions: Array.from(positions, ([origin, sequence]) => ({ origin, sequence })), dots }
+        : [],
+    );
   }
 
   /**

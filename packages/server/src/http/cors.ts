@@ -3,7 +3,8 @@ import { foreignPage, type Sender } from '../origins.ts';
 import { HttpError } from './problem.ts';
 
 /** What pages may read of an answer beside its body. */
-const readable = 'Allow, ETag, Location, Skerry-Behind, Skerry-Region, Skerry-Session';
+const readable =
+  'Allow, ETag, Location, Skerry-Behind, Skerry-Idempotency, Skerry-Region, Skerry-Session, Skerry-Staleness-Ms';
 const preflightSecondsMax = '600';
 
 /** Lets a listed page read the answer. Throws {@link HttpError} for a foreign one, which could also write without reading. */

@@ -11,7 +11,7 @@ import { OpenRequests } from '../requests.ts';
 import { defaultClientLimits } from '../limits.ts';
 import { silentLog } from '../testing/logs.ts';
 import { until } from '../testing/until.ts';
-import { HttpFace } from './face.ts';
+import { HttpApi } from './face.ts';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: utf8('v'), version: '5.1' };
@@ -26,7 +26,7 @@ let clusterMs: number;
 /** What the replica answers; null: nothing. */
 let reply: (request: ClientRequest) => Answer | null;
 let requests: OpenRequests;
-let face: HttpFace;
+let face: HttpApi;
 
 beforeEach(() => {
   asked = [];
@@ -50,12 +50,13 @@ beforeEach(() => {
       onReady(handle);
     },
   });
-  face = new HttpFace({
+  face = new HttpApi({
     version: '1.2.3',
     region: 'north',
     partitionCount: 4,
     limits: { ...defaultClientLimits, httpJsonBytesMax: 4_000 },
     valueBytesMax: 1_000,
+    rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
     requests,
     clusterNowMs: () => clusterMs,
     seen: () => ({ version: 0, partitions: [] }),

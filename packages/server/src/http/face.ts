@@ -1,43 +1,40 @@
 import { openApiDocument, parseReceipt, parseTicket, type ErrorCode, type HttpRegionsResponse } from '@skerry/protocol';
-import type { Seen } from '@skerry/replica';
+import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import type { NodeAccess } from '../access/node-access.ts';
 import type { ClientLimits } from '../limits.ts';
 import { Origins } from '../origins.ts';
+import { pollUntil, untilDrained } from '../poll.ts';
 import { pathOf } from '../request-path.ts';
-import type { OpenRequests } from '../requests.ts';
 import { addAccessRoutes } from './access-routes.ts';
 import { makeApp } from './app.ts';
-import { Asking } from './asking.ts';
-import { conflictsBody, expectAnswer, keyAnswerOfTxn, keyBody, receiptBody, requireInTime } from './bodies.ts';
+import { Asking, type AskingOptions } from './asking.ts';
+import { conflictsBody, expectAnswer, keyAnswerOfTxn, keyBody, receiptBody, requireInTime, txnBody } from './bodies.ts';
+import { DocumentRoutes } from './document-routes.ts';
+import { addHistoryRoutes, type RollbackLimits } from './history-routes.ts';
 import { addKeyRoutes } from './key-routes.ts';
+import { addLeaseRoutes } from './lease-routes.ts';
 import { pathRest, readParameters, timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
+import { runTransaction } from './txn-route.ts';
 import { addValueRoutes } from './value-routes.ts';
 import { isForLater, sendForLater, WatchStreams } from './watch-route.ts';
 
-export interface HttpFaceOptions {
+export interface HttpApiOptions extends AskingOptions {
   readonly version: string;
   /** Default: plain connections. */
   readonly tls?: ServerTls | null;
-  /** Of this node; named in every answer. */
-  readonly region: string;
-  readonly partitionCount: number;
   readonly limits: ClientLimits;
   readonly valueBytesMax: number;
+  /** A function, because these limits can be reloaded. */
+  readonly rollbackLimits: () => RollbackLimits;
   /** Default: only pages of this machine are let in. */
   readonly origins?: Origins;
-  readonly requests: OpenRequests;
   /** Default: everybody may do all. */
   readonly access?: NodeAccess;
-  /** Births of the sessions of this face are taken from it. */
-  readonly clusterNowMs: () => number;
-  /** What this node has applied. */
-  readonly seen: () => Seen;
   readonly log: Logger;
-  readonly countRequest: (operation: string) => void;
   readonly countError: (code: HttpError['problem']['code']) => void;
 }
 
@@ -46,21 +43,22 @@ const stopping = ['STOPPING', 'the node is starting or shutting down'] as const;
 const lastWordsMs = 250;
 
 /** The HTTP API (docs/http.md), on the port where clients also connect by WebSocket. */
-export class HttpFace {
+export class HttpApi {
   readonly app: FastifyInstance;
   readonly #region: string;
-  readonly #countError: HttpFaceOptions['countError'];
+  readonly #countError: HttpApiOptions['countError'];
   readonly #asking: Asking;
   readonly #watches: WatchStreams;
+  readonly #documents: DocumentRoutes;
   /** Responses under way, watches aside. */
   #open = 0;
   /** Until the node takes part, and from when it stops. */
   #refusing = true;
   #refusal: readonly [ErrorCode, string] = stopping;
 
-  constructor(options: HttpFaceOptions) {
-    const { region, requests, limits, partitionCount, countRequest, clusterNowMs, seen, access } = options;
-    const asking = new Asking({ region, requests, clusterNowMs, partitionCount, countRequest, seen });
+  constructor(options: HttpApiOptions) {
+    const { region, limits, countRequest, access } = options;
+    const asking = new Asking(options);
     this.#region = region;
     this.#countError = options.countError;
     this.#asking = asking;
@@ -77,7 +75,13 @@ export class HttpFace {
       if (this.#refusing) reply.header('connection', 'close');
     });
     addKeyRoutes(this.app, asking, { ...limits, valueBytesMax: options.valueBytesMax });
+    this.#documents = new DocumentRoutes(this.app, asking, limits);
     addValueRoutes(this.app, asking, limits);
+    addHistoryRoutes(this.app, asking, options.rollbackLimits);
+    addLeaseRoutes(this.app, asking, limits);
+    this.app.post('/v1/txn', { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) =>
+      runTransaction(asking, reply),
+    );
     if (access !== undefined) addAccessRoutes(this.app, asking, access);
     const document = openApiDocument({ version: options.version });
     this.app.get('/openapi.json', async () => document);
@@ -111,26 +115,25 @@ export class HttpFace {
   /** Until {@link start}, whoever asks is told why nobody is served. */
   turnAway({ code, detail }: { readonly code: ErrorCode; readonly detail: string }): void {
     this.#refusal = [code, detail];
+    this.#refusing = true;
+    this.#watches.stop();
   }
 
   /** What is open is answered: after `drainMs` with STOPPING, as new requests are from now on. */
-  async stop(drainMs: number): Promise<void> {
+  async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
     this.#refusing = true;
     this.#watches.stop();
-    await this.#drain(drainMs);
+    await untilDrained(() => this.#open === 0, drainMs, isRemoved);
     this.#asking.stop();
-    await this.#drain(lastWordsMs);
+    this.#documents.stop();
+    await pollUntil(() => this.#open === 0, lastWordsMs);
     await this.terminate();
-  }
-
-  async #drain(msMax: number): Promise<void> {
-    const deadlineMs = performance.now() + msMax;
-    while (this.#open > 0 && performance.now() < deadlineMs) await new Promise((resolve) => setTimeout(resolve, 5));
   }
 
   /** Ends all connections at once. */
   async terminate(): Promise<void> {
     this.#refusing = true;
+    this.#documents.stop();
     const closed = this.app.close();
     this.app.server.closeAllConnections();
     await closed;
@@ -153,7 +156,7 @@ export class HttpFace {
 async function getReceipt(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const receipt = pathRest(request.url, '/v1/receipts/');
   requireOwn('RECEIPT_UNKNOWN', parseReceipt(receipt), asking);
-  const { wait = false, timeout } = readParameters(request.url, ['wait', 'timeout']);
+  const { wait = false, timeout } = asking.parameters(reply, ['wait', 'timeout']);
   const timeoutMs = timeoutMsOf({ timeout });
   const answer = await asking.read(reply, { kind: 'receipt', receipt, wait }, timeoutMs);
   return receiptBody(expectAnswer(answer, 'receipt'), asking.region);
@@ -176,7 +179,7 @@ async function listConflicts(asking: Asking, request: FastifyRequest, reply: Fas
   const parameters = readParameters(request.url, ['prefix', 'limit', 'before', 'blocking', 'timeout']);
   const { prefix = '', limit = 100, before } = parameters;
   const operation = { kind: 'conflicts', prefix, limit, ...(before === undefined ? {} : { before }) } as const;
-  return conflictsBody(expectAnswer(await asking.read(reply, operation, timeoutMsOf(parameters)), 'conflicts'));
+  return conflictsBody(expectAnswer(await asking.list(reply, operation, timeoutMsOf(parameters)), 'conflicts'));
 }
 
 async function resolveTicket(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
@@ -184,8 +187,15 @@ async function resolveTicket(asking: Asking, request: FastifyRequest, reply: Fas
   requireOwn('TICKET_UNKNOWN', parseTicket(ticket), asking);
   const { timeout } = readParameters(request.url, ['timeout']);
   const answer = await asking.read(reply, { kind: 'resolve', ticket }, timeoutMsOf({ timeout }));
-  const key = answer.kind === 'txn' ? keyAnswerOfTxn(answer) : expectAnswer(answer, 'key');
+  const key = keyAnswerOf(answer);
   requireInTime(key);
   if (key.version !== null) reply.header('etag', `"${key.version}"`);
-  return keyBody(key, asking.region);
+  return { ...keyBody(key, asking.region), ...(answer.kind === 'txn' && txnBody(answer, asking.region)) };
+}
+
+function keyAnswerOf(answer: Answer): KeyAnswer {
+  if (answer.kind === 'txn') return keyAnswerOfTxn(answer);
+  if (answer.kind !== 'lease') return expectAnswer(answer, 'key');
+  const { ttlMs: _, ...outcome } = answer;
+  return { ...outcome, kind: 'key', valid: answer.outcome === 'applied', value: null, version: null };
 }

@@ -7,12 +7,12 @@ export function readJson<T>(contentType: string | undefined, body: unknown, sche
   const { mediaType, charset } = readContentType(contentType);
   if (mediaType !== 'application/json')
     throw new HttpError('UNSUPPORTED_MEDIA_TYPE', 'the body must be application/json');
-  const text = textOf(Buffer.isBuffer(body) ? body : Buffer.alloc(0), charset);
+  const text = bodyText(body, charset);
   let json: unknown;
   try {
     json = JSON.parse(text);
   } catch {
-    throw new HttpError('BAD_REQUEST', 'the body is not valid JSON');
+    throw new HttpError('BAD_REQUEST', `the body is not valid JSON${commaHint(text)}`);
   }
   const result = schema.safeParse(json);
   if (result.success) return result.data;
@@ -34,9 +34,10 @@ export function isUtf8(charset: string): boolean {
   return ['', 'utf-8', 'utf8', 'us-ascii'].includes(charset);
 }
 
-function textOf(body: Buffer, charset: string): string {
+/** Throws {@link HttpError} unless the body is text. */
+export function bodyText(body: unknown, charset: string): string {
   try {
-    const text = readText(body);
+    const text = readText(Buffer.isBuffer(body) ? body : Buffer.alloc(0));
     if (!isUtf8(charset) && utf8Length(text) > text.length)
       throw new TextError(`its Content-Type specifies ${charset}; send UTF-8`);
     return text;
@@ -59,4 +60,14 @@ export function bytesOf(name: string, value: string, encoding: 'base64' | 'text'
     throw new HttpError('BAD_REQUEST', `${name} is not valid base64`);
   }
   return bytes;
+}
+
+/** Names the most common mistake in handwritten JSON, if the text is valid without it. */
+function commaHint(text: string): string {
+  try {
+    JSON.parse(text.replaceAll(/,(?=\s*[\]}])/g, ''));
+    return '; remove the trailing comma';
+  } catch {
+    return '';
+  }
 }

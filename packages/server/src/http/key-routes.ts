@@ -6,12 +6,14 @@ import type { ClientLimits } from '../limits.ts';
 import type { Asking } from './asking.ts';
 import { expectAnswer, keyAnswerOfTxn, keyBody, listBody, requireInTime } from './bodies.ts';
 import { formOf } from './forms.ts';
+import { readAtRevision } from './history-routes.ts';
 import { bytesOf, isUtf8, readContentType, readJson } from './json.ts';
-import { pathRest, patienceOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
+import { writeWithLease } from './lease-routes.ts';
+import { pathRest, patienceOf, type Parameters } from './parameters.ts';
 import { holds, preconditionFailed, preconditionOf, type VersionCompare } from './preconditions.ts';
 import { deletePrefix } from './prefix-route.ts';
 import { HttpError } from './problem.ts';
-import { sendKnown, sendWritten } from './replies.ts';
+import { requireFresh, sendKnown, sendWritten } from './replies.ts';
 
 const prefix = '/v1/kv/';
 const swapSuffix = '/swap';
@@ -25,7 +27,9 @@ export function addKeyRoutes(
   const swap = { bodyLimit: limits.httpJsonBytesMax, config: { endsIn: swapSuffix } };
   app.get(`${prefix}*`, (request, reply) => getKey(asking, request, reply));
   app.put(`${prefix}*`, value, (request, reply) => putKey(asking, request, reply));
-  app.delete(`${prefix}*`, (request, reply) => deleteKey(asking, request, reply));
+  app.delete(`${prefix}*`, (request, reply) =>
+    writeKey(asking, reply, { kind: 'delete', key: pathRest(request.url, prefix) }),
+  );
   app.post(`${prefix}*`, swap, (request, reply) => swapKey(asking, request, reply));
   app.get('/v1/kv', (request, reply) => listKeys(asking, request, reply));
   app.delete('/v1/kv', (request, reply) => deletePrefix(asking, request, reply));
@@ -33,12 +37,20 @@ export function addKeyRoutes(
 
 async function getKey(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const key = pathRest(request.url, prefix);
-  const parameters = readParameters(request.url, ['consistent', 'blocking', 'timeout', 'r', 'raw']);
-  const { consistent = true, r, raw = false } = parameters;
-  const operation = { kind: 'get', key, consistent, ...(r === undefined ? {} : { r }) } as const;
-  const answer = expectAnswer(await asking.readKey(reply, operation, patienceOf(parameters)), 'key');
-  requireInTime(answer);
-  const form = formOf(request.headers.accept, raw);
+  const parameters = asking.parameters(reply, [
+    'consistent',
+    'blocking',
+    'timeout',
+    'r',
+    'raw',
+    'maxStalenessMs',
+    'revision',
+  ]);
+  const { revision } = parameters;
+  const answer = await (revision === undefined
+    ? asking.readKey(reply, { kind: 'get', key }, parameters)
+    : readAtRevision(asking, reply, { key, revision, parameters }));
+  const form = formOf(request.headers.accept, parameters.raw === true);
   if (sendKnown(reply, answer, form)) return reply;
   if (form === 'json') return keyBody(answer, asking.region);
   if (answer.value === null) throw new HttpError('NOT_FOUND', 'the key does not exist');
@@ -60,42 +72,25 @@ async function putKey(asking: Asking, request: FastifyRequest, reply: FastifyRep
     );
   }
   const value = Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0);
-  return writeKey(asking, request, reply, {
-    key,
-    plain: (consistent, w) => ({ kind: 'set', key, value, consistent, ...w }),
-    conditional: { kind: 'set', key, value },
-  });
-}
-
-async function deleteKey(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
-  const key = pathRest(request.url, prefix);
-  return writeKey(asking, request, reply, {
-    key,
-    plain: (consistent, w) => ({ kind: 'delete', key, consistent, ...w }),
-    conditional: { kind: 'delete', key },
-  });
-}
-
-interface KeyWrite {
-  readonly key: string;
-  readonly plain: (consistent: boolean, w: { readonly w?: number }) => WriteOperation;
-  readonly conditional: TxnOperation;
+  return writeKey(asking, reply, { kind: 'set', key, value });
 }
 
 async function writeKey(
   asking: Asking,
-  request: FastifyRequest,
   reply: FastifyReply,
-  write: KeyWrite,
+  write: Exclude<TxnOperation, { kind: 'get' }>,
 ): Promise<unknown> {
   const { key } = write;
-  const parameters = readParameters(request.url, ['consistent', 'blocking', 'timeout', 'w']);
+  const leasing = write.kind === 'set' ? (['ttl', 'lease'] as const) : [];
+  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'message', ...leasing]);
   const { consistent = true, w } = parameters;
-  const timeoutMs = timeoutMsOf(parameters);
-  const compare = preconditionOf(request, key);
+  const compare = preconditionOf(reply.request, key);
   if (compare === null) {
-    const operation = write.plain(consistent, w === undefined ? {} : { w });
-    const { answer } = await asking.write(reply, operation, { key, timeoutMs });
+    const answer = await writeWithLease(asking, reply, {
+      key,
+      parameters,
+      operation: (attached) => ({ ...write, ...attached, consistent, ...(w === undefined ? {} : { w }) }),
+    });
     return sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
   }
   if (!consistent || w !== undefined)
@@ -103,11 +98,14 @@ async function writeKey(
       'BAD_REQUEST',
       'If-Match and If-None-Match require consistent=true and cannot be combined with w',
     );
-  const operation: WriteOperation = { kind: 'txn', compares: [compare], then: [write.conditional], otherwise: [] };
-  const judged = await asking.write(reply, operation, { key, timeoutMs });
-  const answer = expectAnswer(judged.answer, 'txn');
+  const given = await writeWithLease(asking, reply, {
+    key,
+    parameters,
+    operation: (attached) => ({ kind: 'txn', compares: [compare], then: [{ ...write, ...attached }], otherwise: [] }),
+  });
+  const answer = expectAnswer(given, 'txn');
   requireInTime(answer);
-  if (!answer.succeeded) throw preconditionFailed(key, { region: asking.region, isBehind: judged.behind });
+  if (!answer.succeeded) throw preconditionFailed(key, { region: asking.region, isBehind: answer.behind === true });
   return sendWritten(reply, keyAnswerOfTxn(answer), asking.region);
 }
 
@@ -116,23 +114,23 @@ async function swapKey(asking: Asking, request: FastifyRequest, reply: FastifyRe
   if (!rest.endsWith(swapSuffix))
     throw new HttpError('METHOD_NOT_ALLOWED', 'POST is supported only on /v1/kv/<key>/swap');
   const key = rest.slice(0, -swapSuffix.length);
-  const parameters: Parameters = readParameters(request.url, ['blocking', 'timeout']);
+  const parameters = asking.parameters(reply, ['blocking', 'timeout', 'ttl', 'lease', 'message']);
   const body = readJson(request.headers['content-type'], request.body, httpSwapBodySchema);
   const newValue = body.newValue === null ? null : bytesOf('newValue', body.newValue, body.encoding);
   const oldValue = body.oldValue === null ? null : bytesOf('oldValue', body.oldValue, body.encoding);
-  const timeoutMs = timeoutMsOf(parameters);
   const compare = preconditionOf(request, key);
-  const answer =
-    compare === null
-      ? expectAnswer(
-          (await asking.write(reply, { kind: 'swap', key, newValue, oldValue }, { key, timeoutMs })).answer,
-          'key',
-        )
-      : await swapIf(asking, reply, { key, newValue, oldValue, compare, timeoutMs });
-  requireInTime(answer);
-  // The caller wants to see what the value is instead, so this is an answer and not a problem.
-  if (answer.outcome === 'refused') reply.code(409);
-  return sendWritten(reply, answer, asking.region);
+  if (compare !== null)
+    return sendWritten(
+      reply,
+      await swapIf(asking, reply, { key, newValue, oldValue, compare, parameters }),
+      asking.region,
+    );
+  const answer = await writeWithLease(asking, reply, {
+    key,
+    parameters,
+    operation: (attached) => ({ kind: 'swap', key, newValue, oldValue, ...attached }),
+  });
+  return sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
 }
 
 interface ConditionalSwap {
@@ -140,45 +138,45 @@ interface ConditionalSwap {
   readonly newValue: Uint8Array | null;
   readonly oldValue: Uint8Array | null;
   readonly compare: VersionCompare;
-  readonly timeoutMs: number | null;
+  readonly parameters: Parameters;
 }
 
 /** Both must hold: the version, or it is a problem as for every write; then the old value. */
 async function swapIf(
   asking: Asking,
   reply: FastifyReply,
-  { key, newValue, oldValue, compare, timeoutMs }: ConditionalSwap,
+  { key, newValue, oldValue, compare, parameters }: ConditionalSwap,
 ): Promise<KeyAnswer> {
-  const operation: WriteOperation = {
+  const operation = (attached: { readonly lease?: string }): WriteOperation => ({
     kind: 'txn',
     compares: [compare, { kind: 'value', key, equals: oldValue }],
-    then: [newValue === null ? { kind: 'delete', key } : { kind: 'set', key, value: newValue }],
+    then: [newValue === null ? { kind: 'delete', key } : { kind: 'set', key, value: newValue, ...attached }],
     otherwise: [{ kind: 'get', key }],
-  };
-  const judged = await asking.write(reply, operation, { key, timeoutMs });
-  const answer = expectAnswer(judged.answer, 'txn');
+  });
+  const answer = expectAnswer(await writeWithLease(asking, reply, { key, parameters, operation }), 'txn');
   if (answer.succeeded || answer.timeout) return keyAnswerOfTxn(answer);
   const [current] = answer.results;
   if (!holds(compare, current?.version ?? null))
-    throw preconditionFailed(key, { region: asking.region, isBehind: judged.behind });
-  const behind = judged.behind ? ({ behind: true } as const) : {};
+    throw preconditionFailed(key, { region: asking.region, isBehind: answer.behind === true });
+  const behind = answer.behind && { behind: answer.behind };
   return { ...keyAnswerOfTxn(answer), value: current?.value ?? null, outcome: 'refused', ...behind };
 }
 
 async function listKeys(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
-  const parameters = readParameters(request.url, [
+  const parameters = asking.parameters(reply, [
     'prefix',
     'after',
     'limit',
     'keysOnly',
+    'maxStalenessMs',
     'consistent',
     'blocking',
     'timeout',
   ]);
   const { prefix: under = '', after = '', limit = 100, keysOnly = false, consistent = true } = parameters;
   const operation = { kind: 'list', prefix: under, after, limit, keysOnly, consistent } as const;
-  const judged = await asking.list(reply, operation, patienceOf(parameters));
-  const answer = expectAnswer(judged.answer, 'list');
+  const answer = expectAnswer(await asking.list(reply, operation, patienceOf(parameters).timeoutMs), 'list');
   requireInTime(answer);
-  return { ...listBody(answer, asking.region), ...(judged.behind ? { behind: true } : {}) };
+  requireFresh(reply, answer, parameters);
+  return listBody(answer, asking.region);
 }

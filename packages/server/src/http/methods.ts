@@ -4,6 +4,8 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** Of a route that ends in `*`: what the address must end in, too. */
     readonly endsIn?: string;
+    /** Of a route that ends in `*`: the rest of the address has no slash. */
+    readonly isOneSegment?: boolean;
     /** Answered without an access token. */
     readonly isPublic?: boolean;
     /** The setting behind `bodyLimit`; default: that of JSON. */
@@ -15,6 +17,7 @@ interface Address {
   readonly start: string;
   /** null: nothing may follow. */
   readonly end: string | null;
+  readonly isOneSegment?: boolean;
   readonly method: string;
 }
 
@@ -32,15 +35,18 @@ export class Methods {
 
   /** None if there is nothing at this path. */
   at(path: string): readonly string[] {
-    const taken = this.#addresses.filter(({ start, end }) =>
-      end === null ? path === start : path.startsWith(start) && path.endsWith(end) && path.length >= start.length,
-    );
+    const taken = this.#addresses.filter((address) => matches(address, path));
     return [...new Set(taken.map(({ method }) => method))];
   }
 }
 
+function matches({ start, end, isOneSegment = false }: Address, path: string): boolean {
+  if (end === null) return path === start;
+  return path.startsWith(start) && path.endsWith(end) && !(isOneSegment && path.includes('/', start.length));
+}
+
 function addressOf({ url, config }: RouteOptions, method: string): Address {
   return url.endsWith('*')
-    ? { start: url.slice(0, -1), end: config?.endsIn ?? '', method }
+    ? { start: url.slice(0, -1), end: config?.endsIn ?? '', isOneSegment: config?.isOneSegment === true, method }
     : { start: url, end: null, method };
 }

@@ -1,3 +1,5 @@
+import { parseQuantity } from '@skerry/base';
+import { leaseTtlMsMax, type RegionCount } from '@skerry/protocol';
 import { z } from 'zod';
 import { pathOf } from '../request-path.ts';
 import { HttpError } from './problem.ts';
@@ -17,6 +19,37 @@ const milliseconds = z
   .regex(/^\d{1,9}$/, 'must be a number of milliseconds')
   .transform(Number)
   .optional();
+const regionCount = z
+  .string()
+  .regex(/^(majority|all|[1-9]\d{0,8})$/, 'must be majority, all or a positive integer')
+  .transform((text) => (text === 'majority' || text === 'all' ? text : Number(text)))
+  .optional();
+const ttl = z
+  .string()
+  .regex(
+    /^[1-9]\d*(ms|s|m|h|d)?$/,
+    'must be a positive number of milliseconds, or a duration such as 30s, 5m, 2h or 7d',
+  )
+  .transform((text) => parseQuantity('duration', text))
+  .refine((ms) => ms <= leaseTtlMsMax, 'must be at most one year')
+  .optional();
+const revision = z
+  .string()
+  .regex(/^[1-9]\d{0,14}$/, 'must be a positive integer')
+  .transform(Number)
+  .optional();
+const timestamp = z.iso.datetime({ offset: true });
+/** Milliseconds since 1970. An unencoded plus sign in a zone arrives as a space. */
+const time = z
+  .string()
+  .transform((text) => {
+    if (/^\d{1,9}(ms|s|m|h|d)$/.test(text)) return Date.now() - parseQuantity('duration', text);
+    const withSeconds = text.replace(' ', '+').replace(/(T\d\d:\d\d)(?=[Z+-])/, '$1:00');
+    return timestamp.safeParse(withSeconds).success ? Date.parse(withSeconds) : Number.NaN;
+  })
+  .refine(Number.isFinite, 'must be a timestamp with a zone, such as 2026-12-24T09:00:00Z, or a duration such as 2h')
+  .transform((ms) => Math.max(0, ms))
+  .optional();
 const text = z.string().optional();
 const numbers = z
   .string()
@@ -28,6 +61,7 @@ export interface Parameters {
   readonly consistent?: boolean | undefined;
   readonly blocking?: boolean | undefined;
   readonly timeout?: number | undefined;
+  readonly maxStalenessMs?: number | undefined;
   readonly wait?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
   readonly all?: boolean | undefined;
@@ -35,12 +69,21 @@ export interface Parameters {
   readonly raw?: boolean | undefined;
   readonly r?: number | undefined;
   readonly w?: number | undefined;
+  readonly regions?: RegionCount | undefined;
+  readonly ttl?: number | undefined;
+  readonly lease?: string | undefined;
   readonly limit?: number | undefined;
   readonly prefix?: string | undefined;
   readonly after?: string | undefined;
   readonly before?: string | undefined;
   readonly key?: string | undefined;
   readonly cursor?: string | undefined;
+  readonly revision?: number | undefined;
+  readonly since?: number | undefined;
+  readonly time?: number | undefined;
+  readonly message?: string | undefined;
+  readonly dryRun?: boolean | undefined;
+  readonly atomic?: boolean | undefined;
   readonly mode?: string | undefined;
   readonly partitions?: readonly number[] | undefined;
 }
@@ -49,6 +92,7 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   consistent: flag,
   blocking: flag,
   timeout: milliseconds,
+  maxStalenessMs: milliseconds,
   wait: flag,
   keysOnly: flag,
   all: flag,
@@ -56,12 +100,21 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   raw: z.preprocess((text) => (text === '' ? 'true' : text), flag),
   r: count,
   w: count,
+  regions: regionCount,
+  ttl,
+  lease: text,
   limit: count,
   prefix: text,
   after: text,
   before: text,
   key: text,
   cursor: text,
+  revision,
+  since: time,
+  time,
+  message: text,
+  dryRun: flag,
+  atomic: flag,
   mode: text,
   partitions: numbers,
 };
@@ -82,7 +135,7 @@ export function readParameters(url: string, names: readonly (keyof Parameters)[]
 }
 
 /** Not by the router, which leaves what is not UTF-8 as it stands: `?prefix=%E9` would name other keys. */
-function readQuery(url: string): Record<string, string> {
+export function readQuery(url: string): Record<string, string> {
   const at = url.indexOf('?');
   const query: Record<string, string> = {};
   for (const pair of at < 0 ? [] : url.slice(at + 1).split('&')) {
@@ -102,6 +155,12 @@ export function timeoutMsOf({ blocking, timeout }: Parameters): number | null {
     throw new HttpError('BAD_REQUEST', 'timeout: cannot be combined with blocking=true');
   if (blocking === false || timeout !== undefined) return timeout ?? timeoutMsDefault;
   return null;
+}
+
+/** Shares one timeout among the calls of a request: the result returns the time that is left. */
+export function countdown(timeoutMs: number | null): () => number | null {
+  const startMs = performance.now();
+  return () => (timeoutMs === null ? null : Math.max(0, Math.ceil(timeoutMs - (performance.now() - startMs))));
 }
 
 /** How long a read is waited for. */

@@ -22,6 +22,12 @@ export function preconditionOf({ headers }: FastifyRequest, key: string): Versio
   return { kind: 'version', key, relation: '=', version: versionOf(tag) };
 }
 
+/** For writes that cannot be conditional: an ignored precondition would be taken for one that holds. */
+export function rejectPreconditions({ headers }: FastifyRequest): void {
+  if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined)
+    throw new HttpError('BAD_REQUEST', 'on writes, If-Match and If-None-Match are supported only under /v1/kv');
+}
+
 /** Whether a key of this version (null: there is none) is what was asked for. */
 export function holds({ relation, version }: VersionCompare, current: string | null): boolean {
   return relation === '=' ? current === version : current !== null;

@@ -3,7 +3,8 @@ import type { WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Asking } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
-import { readParameters, timeoutMsOf } from './parameters.ts';
+import { MultiStepRequest } from './multi-step.ts';
+import { countdown, timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
 /** Keys that are deleted side by side; the next ones follow when they are gone, so that others have their turn. */
@@ -12,6 +13,7 @@ const stepKeys = 128;
 interface Deletion {
   readonly prefix: string;
   readonly timeoutMs: number | null;
+  readonly waitsForRegions: boolean;
 }
 
 /** Deletes the keys of all types under a prefix, and says how many there were. */
@@ -20,7 +22,7 @@ export async function deletePrefix(
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<HttpDeletedResponse> {
-  const parameters = readParameters(request.url, ['prefix', 'all', 'blocking', 'timeout']);
+  const parameters = asking.parameters(reply, ['prefix', 'all', 'blocking', 'timeout']);
   const { prefix, all = false } = parameters;
   if (prefix === undefined)
     throw new HttpError('BAD_REQUEST', 'prefix: is required; to delete one key, use /v1/kv/<key>');
@@ -29,21 +31,30 @@ export async function deletePrefix(
   if (request.headers['if-match'] !== undefined || request.headers['if-none-match'] !== undefined)
     throw new HttpError('BAD_REQUEST', 'If-Match and If-None-Match apply only to a single key');
   return {
-    deleted: await deleteSteps(asking, reply, { prefix, timeoutMs: timeoutMsOf(parameters) }),
+    deleted: await deleteSteps(asking, reply, {
+      prefix,
+      timeoutMs: timeoutMsOf(parameters),
+      waitsForRegions: (parameters.regions ?? 1) !== 1,
+    }),
     region: asking.region,
   };
 }
 
-async function deleteSteps(asking: Asking, reply: FastifyReply, { prefix, timeoutMs }: Deletion): Promise<number> {
-  const endMs = timeoutMs === null ? null : performance.now() + timeoutMs;
-  const leftMs = (): number | null => (endMs === null ? null : Math.max(0, Math.ceil(endMs - performance.now())));
+async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deletion): Promise<number> {
+  const { prefix, timeoutMs, waitsForRegions } = deletion;
+  const leftMs = countdown(timeoutMs);
+  const steps = new MultiStepRequest(asking, reply, {
+    scope: { key: prefix, prefix: true },
+    leftMs,
+    isRequired: false,
+  });
   let deleted = 0;
   // Each call that is open looks whether the asker is still there.
   reply.raw.setMaxListeners(2 * stepKeys);
   try {
-    for (let after: string | null = ''; after !== null;) {
+    for (let after = (await steps.lookup()) === null ? '' : null; after !== null;) {
       const operation = { kind: 'list', prefix, after, limit: stepKeys, keysOnly: true, consistent: true } as const;
-      const { answer } = await asking.list(reply, operation, { timeoutMs: leftMs(), isDefault: false });
+      const answer = await asking.list(reply, operation, leftMs());
       const page = expectAnswer(answer, 'list');
       requireInTime(page);
       const existed = await Promise.allSettled(
@@ -53,6 +64,12 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, { prefix, timeou
       const failed = existed.find((one) => one.status === 'rejected');
       if (failed !== undefined) throw failed.reason;
       after = page.next;
+    }
+    await steps.complete();
+    // An earlier request may have deleted keys, and timed out before other regions confirmed that.
+    if (waitsForRegions) {
+      const confirmed = expectAnswer(await asking.read(reply, { kind: 'replicated' }, leftMs()), 'replicated');
+      requireInTime({ ...confirmed, outcome: 'applied' });
     }
   } catch (error) {
     if (!(error instanceof HttpError)) throw error;
@@ -75,7 +92,7 @@ async function deleteOne(
     then: [],
     otherwise: [{ kind: 'delete', key }],
   };
-  const { answer } = await asking.write(reply, operation, { key, timeoutMs });
+  const answer = await asking.write(reply, operation, { key, timeoutMs, idempotency: asking.idempotency(reply, key) });
   const { succeeded, ...done } = expectAnswer(answer, 'txn');
   requireInTime(done);
   return !succeeded;

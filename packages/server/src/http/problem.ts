@@ -11,7 +11,12 @@ export class HttpError extends Error {
   constructor(
     code: ErrorCode,
     detail: string,
-    options: { readonly definite?: boolean; readonly ticket?: string; readonly deleted?: number } = {},
+    options: {
+      readonly definite?: boolean;
+      readonly ticket?: string;
+      readonly deleted?: number;
+      readonly replicatedTo?: readonly string[];
+    } = {},
   ) {
     super(`${code}: ${detail}`);
     const entry = errorEntry(code);
@@ -25,6 +30,7 @@ export class HttpError extends Error {
       definite: options.ticket === undefined && (options.definite ?? entry.definite),
       retry: entry.retry,
       ...(options.ticket === undefined ? {} : { ticket: ticketAddress(options.ticket) }),
+      ...(options.replicatedTo && { outcome: 'applied', replicatedTo: options.replicatedTo }),
       ...(options.deleted === undefined ? {} : { deleted: options.deleted }),
     };
   }

@@ -1,15 +1,30 @@
+import { tooStale, type HttpKeyResponse } from '@skerry/protocol';
 import type { KeyAnswer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keyBody, requireInTime } from './bodies.ts';
 import type { Form } from './forms.ts';
-import { receiptAddress } from './problem.ts';
+import type { Parameters } from './parameters.ts';
+import { HttpError, receiptAddress } from './problem.ts';
 
 /** What a write of a key came to; 202 with the address of the receipt if it was quorum-less. */
-export function sendWritten(reply: FastifyReply, answer: KeyAnswer, region: string): unknown {
+export function sendWritten(reply: FastifyReply, answer: KeyAnswer, region: string): HttpKeyResponse {
   requireInTime(answer);
   tagVersion(reply, answer, 'json');
+  // The caller wants to see the current value, so a refusal is a response and not a problem.
+  if (answer.outcome === 'refused') reply.code(409);
   if (answer.receipt !== undefined) reply.code(202).header('location', receiptAddress(answer.receipt));
   return keyBody(answer, region);
+}
+
+/** Reports the staleness of a local read, and rejects the read if it exceeds `maxStalenessMs`. */
+export function requireFresh(
+  reply: FastifyReply,
+  { stalenessMs }: Pick<KeyAnswer, 'stalenessMs'>,
+  { consistent, maxStalenessMs }: Parameters,
+): void {
+  if (stalenessMs !== undefined) reply.header('skerry-staleness-ms', stalenessMs);
+  const why = consistent === false ? tooStale(stalenessMs, maxStalenessMs) : null;
+  if (why !== null) throw new HttpError('TOO_STALE', why);
 }
 
 function tagVersion(reply: FastifyReply, { version, behind }: KeyAnswer, form: Form): void {

@@ -6,13 +6,13 @@ import {
   type ValueChange,
   type ValueType,
 } from '@skerry/protocol';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../limits.ts';
 import type { Asking } from './asking.ts';
-import { expectAnswer, keyBody, requireInTime } from './bodies.ts';
+import { expectAnswer, keyBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';
-import { pathRest, patienceOf, readParameters, timeoutMsOf } from './parameters.ts';
-import { HttpError } from './problem.ts';
+import { pathRest, timeoutMsOf } from './parameters.ts';
+import { rejectPreconditions } from './preconditions.ts';
 import { sendKnown, sendWritten } from './replies.ts';
 
 /** Values of one type: read by `GET`, written by one other method. `DELETE /v1/kv/<key>` takes every type. */
@@ -25,49 +25,35 @@ interface ValueFace {
 export function addValueRoutes(app: FastifyInstance, asking: Asking, limits: ClientLimits): void {
   for (const { path, type, method } of httpFaces) {
     const face = { prefix: `/v1/${path}/`, type };
-    app.get(`${face.prefix}*`, (request, reply) => readValue(asking, face, { request, reply }));
+    // `DocumentRoutes` adds the content to a document's chunks.
+    if (type !== 'document') app.get(`${face.prefix}*`, (_request, reply) => readValue(asking, face, reply));
     app.route({
       method: method === 'put' ? 'PUT' : 'POST',
       url: `${face.prefix}*`,
       bodyLimit: limits.httpJsonBytesMax,
-      handler: (request, reply) => changeValue(asking, face, { request, reply }),
+      handler: (_request, reply) => changeValue(asking, face, reply),
     });
   }
 }
 
-interface Exchange {
-  readonly request: FastifyRequest;
-  readonly reply: FastifyReply;
-}
-
-async function readValue(asking: Asking, { prefix, type }: ValueFace, { request, reply }: Exchange): Promise<unknown> {
-  const key = pathRest(request.url, prefix);
-  const parameters = readParameters(request.url, ['consistent', 'blocking', 'timeout', 'r']);
-  const { consistent = true, r } = parameters;
-  const operation = { kind: 'read', key, type, consistent, ...(r === undefined ? {} : { r }) } as const;
-  const answer = expectAnswer(await asking.readKey(reply, operation, patienceOf(parameters)), 'key');
-  requireInTime(answer);
+async function readValue(asking: Asking, { prefix, type }: ValueFace, reply: FastifyReply): Promise<unknown> {
+  const key = pathRest(reply.request.url, prefix);
+  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'r', 'maxStalenessMs']);
+  const answer = await asking.readKey(reply, { kind: 'read', key, type }, parameters);
   return sendKnown(reply, answer, 'json') ? reply : keyBody(answer, asking.region);
 }
 
-async function changeValue(
-  asking: Asking,
-  { prefix, type }: ValueFace,
-  { request, reply }: Exchange,
-): Promise<unknown> {
+async function changeValue(asking: Asking, { prefix, type }: ValueFace, reply: FastifyReply): Promise<unknown> {
+  const { request } = reply;
   const key = pathRest(request.url, prefix);
-  const parameters = readParameters(request.url, ['consistent', 'blocking', 'timeout', 'w']);
-  // A precondition that is passed over in silence would be taken for one that holds.
-  if (request.headers['if-match'] !== undefined || request.headers['if-none-match'] !== undefined)
-    throw new HttpError('BAD_REQUEST', 'on writes, If-Match and If-None-Match are supported only under /v1/kv');
+  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
+  rejectPreconditions(request);
   const { consistent = true, w } = parameters;
   const change = changeOf(type, readJson(request.headers['content-type'], request.body, httpBodySchema(type)));
   const operation = { kind: 'update', key, change, consistent, ...(w === undefined ? {} : { w }) } as const;
-  const { answer } = await asking.write(reply, operation, { key, timeoutMs: timeoutMsOf(parameters) });
-  const written = expectAnswer(answer, 'key');
-  // The caller wants to see what is there instead, so this is an answer and not a problem.
-  if (written.outcome === 'refused') reply.code(409);
-  return sendWritten(reply, written, asking.region);
+  const idempotency = asking.idempotency(reply, key);
+  const answer = await asking.write(reply, operation, { key, timeoutMs: timeoutMsOf(parameters), idempotency });
+  return sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
 }
 
 /** The change that a body asks for, which has the form that `httpBodySchema` demands. */

@@ -74,7 +74,10 @@ describe('reading a value', () => {
     face.reply = () => answered({ view });
     const { status, body, headers } = await face.call('GET', `/v1/${path}/a/b%20c`);
     expect([status, headers['etag']]).toEqual([200, '"5.1"']);
-    expect(httpKeyResponseSchema.parse(body)).toEqual({
+    const { contentError, ...rest } = body as { readonly contentError?: object };
+    // These chunks are not Automerge's.
+    expect(contentError !== undefined).toBe(type === 'document');
+    expect(httpKeyResponseSchema.parse(rest)).toEqual({
       valid: true,
       timeout: false,
       value: null,

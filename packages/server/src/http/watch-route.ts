@@ -1,6 +1,5 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
-import { isName } from '@skerry/base';
-import type { ErrorCode } from '@skerry/protocol';
+import { isCursorOfOtherRegion, type ErrorCode } from '@skerry/protocol';
 import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { callerOf, retryAfter } from '../access/callers.ts';
@@ -8,7 +7,6 @@ import type { ClientLimits } from '../limits.ts';
 import type { RequestOwner } from '../requests.ts';
 import type { Asking } from './asking.ts';
 import { expectAnswer, watchBody } from './bodies.ts';
-import { catchUpMs } from './catch-up.ts';
 import { readParameters } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
@@ -73,26 +71,19 @@ export class WatchStreams {
     const given = typeof lastEventId === 'string' ? lastEventId : (cursor ?? null);
     // An event source that lost its region goes on by itself wherever it is answered. What it has missed here cannot be told
     // by a cursor of another region, so it gets the state.
-    const after = given !== null && isOfOther(given, region) ? '' : given;
-    const hasSeen = asking.hasSeen(reply, key ?? null, catchUpMs);
+    const after = given !== null && isCursorOfOtherRegion(given, region) ? '' : given;
+    const session = asking.afterOf(reply, key ?? null);
     reply.hijack();
     const stream = new WatchStream(reply.raw, {
       ...this.#options,
       request,
+      session,
       headers: reply.getHeaders() as OutgoingHttpHeaders,
       onEnd: () => this.#open.delete(stream),
     });
     this.#open.add(stream);
     reply.raw.once('close', () => stream.close());
-    const target = { key: key ?? prefix ?? '', prefix: prefix !== undefined, cursor: after };
-    // A state can wait until what its session has seen is here. A watch from now on cannot: it would miss what is written meanwhile.
-    if (after === null) stream.begin(target);
-    void hasSeen.then(async (isHere) => {
-      stream.behind = !isHere;
-      if (after !== null) stream.begin(target);
-      if (isHere) return;
-      stream.behind = !(await asking.hasSeen(reply, key ?? null, null));
-    });
+    stream.begin({ key: key ?? prefix ?? '', prefix: prefix !== undefined, cursor: after });
   }
 
   stop(): void {
@@ -100,14 +91,9 @@ export class WatchStreams {
   }
 }
 
-/** Cursors begin with the name of their region: `REGION:…`. */
-function isOfOther(cursor: string, region: string): boolean {
-  const [name = ''] = cursor.split(':', 1);
-  return cursor.includes(':') && isName(name) && name !== region;
-}
-
 interface WatchStreamOptions extends WatchStreamsOptions {
   readonly request: FastifyRequest;
+  readonly session: ReturnType<Asking['afterOf']>;
   /** Those that every answer has. */
   readonly headers: OutgoingHttpHeaders;
   readonly onEnd: () => void;
@@ -120,8 +106,6 @@ interface Target {
 }
 
 class WatchStream implements RequestOwner {
-  /** What is shown may be older than what the caller's session has seen elsewhere. */
-  behind = true;
   readonly #response: ServerResponse;
   readonly #options: WatchStreamOptions;
   readonly #headTimer: NodeJS.Timeout;
@@ -145,8 +129,8 @@ class WatchStream implements RequestOwner {
   begin(target: Target): void {
     if (this.#ended) return;
     this.#target = target;
-    const request = { operation: { kind: 'watch', ...target }, timeoutMs: null } as const;
-    this.#handle = this.#options.asking.requests.open(this, 0, request, callerOf(this.#options.request.raw));
+    const request = { operation: { kind: 'watch', ...target }, timeoutMs: null, ...this.#options.session } as const;
+    this.#handle = this.#options.asking.requests.open(this, request, callerOf(this.#options.request.raw));
   }
 
   /** The caller is gone. */
@@ -159,7 +143,7 @@ class WatchStream implements RequestOwner {
     if (this.#ended) return;
     try {
       const changes: WatchPage = expectAnswer(answer, 'watch');
-      const body = { ...watchBody(changes), ...(this.behind ? { behind: true } : {}) };
+      const body = watchBody(changes);
       // Within a state there is no cursor, and an empty id would take the last one from an event source: cut off there, it would go on from
       // the moment in which it comes again, without the rest.
       const id = body.cursor === '' ? '' : `id: ${body.cursor}\n`;

@@ -22,6 +22,7 @@ export const makeDirectLink: MakeLink = (config, events, log, certificates) => {
     refusals: () => link.refusals(),
     reportRejection: (region, detail) => link.disconnect(region, { code: 'PROTOCOL_VERSION', detail }),
     via: (region) => link.routes().find((route) => route.region === region)?.via ?? null,
+    error: () => null,
     terminate: () => link.terminate(),
   };
 };

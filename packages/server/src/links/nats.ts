@@ -1,6 +1,16 @@
 import { nodeId, regionId } from '@skerry/base';
-import { NatsLink } from '@skerry/link-nats';
+import { NatsLink, readCredentials } from '@skerry/link-nats';
+import { ConfigError, type ServerConfig } from '../config.ts';
 import type { MakeLink } from './node-link.ts';
+
+/** Throws {@link ConfigError} if the credentials file is unusable, so that the mistake stops the start. */
+export function checkNatsCredentials({ natsCredentialsFile }: ServerConfig): void {
+  try {
+    if (natsCredentialsFile !== null) readCredentials(natsCredentialsFile);
+  } catch (error) {
+    throw new ConfigError([`natsCredentialsFile: ${(error as Error).message}`]);
+  }
+}
 
 /** A link over NATS, which is dialled: nobody connects here. */
 export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
@@ -10,6 +20,7 @@ export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
     node: nodeId(config.node),
     servers: config.natsServers,
     tls: () => certificates?.current ?? null,
+    credentialsFile: config.natsCredentialsFile,
     events,
     log,
   });
@@ -20,6 +31,8 @@ export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
     // Version 0.1 logs nothing that another region sends over NATS.
     reportRejection: () => {},
     via: (region) => link.via(region),
+    nats: () => link.status(),
+    error: () => link.error(),
     terminate: () => link.terminate(),
   };
 };

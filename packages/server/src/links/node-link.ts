@@ -5,6 +5,12 @@ import type { Logger } from 'pino';
 import type { ServerConfig } from '../config.ts';
 import type { Upgrade } from '../peers/listener.ts';
 
+/** A node's connection to NATS. `servers` contains no credentials. */
+export interface NatsStatus {
+  readonly servers: readonly string[];
+  readonly connected: boolean;
+}
+
 /** One link as the server needs it, of whichever kind. */
 export interface NodeLink {
   readonly link: RegionLink;
@@ -16,6 +22,10 @@ export interface NodeLink {
   readonly reportRejection: (region: RegionId, detail: string) => void;
   /** Which node of a region frames go to; null: it cannot be said. */
   readonly via: (region: RegionId) => string | null;
+  /** Absent if the link does not use NATS. */
+  readonly nats?: () => NatsStatus;
+  /** Why the link does not work fully; null if no cause is known. */
+  readonly error: () => string | null;
   /** Ends it without a word, as a crash would. */
   readonly terminate: () => void;
 }

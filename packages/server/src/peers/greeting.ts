@@ -1,41 +1,74 @@
-import { limitFrames, problemWith, proofOfWebSocket } from '@skerry/sockets';
+import type { NodeId, Random } from '@skerry/base';
+import {
+  closeWithReason,
+  handshakeMsMax,
+  limitFrames,
+  nodeCloseCode,
+  problemWith,
+  proofOfWebSocket,
+  type LiveCertificates,
+} from '@skerry/sockets';
+import type { Logger } from 'pino';
 import type { RawData, WebSocket } from 'ws';
+import type { PeerLimits } from '../limits.ts';
 import { unsupportedVersion } from '../unsupported-version.ts';
 import type { PeerFeatures } from './features.ts';
-import { closeReason, readHello, refusalCloseCode, type PeerHello, type PeerRefusal } from './handshake.ts';
+import { readHello, type PeerHello, type PeerRefusal } from './handshake.ts';
 
-export interface GreetingOptions {
+/** What a node needs to connect to its peers. */
+export interface PeerContext {
   readonly own: PeerHello;
+  /** The features that this node currently announces. */
+  readonly features: () => readonly string[];
+  readonly limits: PeerLimits;
+  /** Default: connections are plaintext, and peers are not authenticated. */
+  readonly certificates?: LiveCertificates | null;
+  readonly random: Random;
+  readonly log: Logger;
+}
+
+/** What is known about a socket before the handshake. */
+export interface Meeting {
   /** What the other side announced in the WebSocket upgrade. */
   readonly features: PeerFeatures;
-  readonly handshakeMs: number;
-  /** Greets first, as whoever dialled does; otherwise answers a hello that is fine with its own. */
-  readonly first: boolean;
-  /** The last word: null admits. */
+  /** The node that this side meant to reach, and the timeout of this attempt. Absent: the other side dialed. */
+  readonly dialed?: { readonly node: NodeId; readonly timeoutMs: number };
+}
+
+interface GreetingOptions extends Meeting {
+  /** Decides on a valid hello; null admits the peer. */
   readonly check: (hello: PeerHello, features: ReadonlySet<string>) => Promise<PeerRefusal | null>;
-  /** Says nothing at all to this one, as behind a dead cable. */
-  readonly ignore: (hello: PeerHello) => boolean;
+  /** Fault injection: the peer gets no response at all. */
+  readonly ignore?: (hello: PeerHello) => boolean;
 }
 
 export interface Greeted {
   readonly hello: PeerHello;
   readonly features: ReadonlySet<string>;
-  /** Frames that came right behind the hello, to be taken before any other. */
+  /** How long the handshake took: at least one round trip. */
+  readonly durationMs: number;
+  /** Frames that arrived together with the handshake. */
   readonly early: readonly { readonly data: RawData; readonly isBinary: boolean }[];
 }
 
-/** What whoever dialled says once it has found the answer to its hello in order. */
+/** The dialing side sends this once it has admitted the other side. */
 const ready = '{"ready":true}';
 /** The fields of a hello are bounded, and take less than 500 bytes together. */
 const helloBytesMax = 4_096;
 
 /**
- * The handshake on an open socket: hello, hello, ready; so neither side takes part before both have admitted the other.
- * Resolves to the other side's hello with the socket paused, so that no frame is lost before the caller listens; or to
- * why there is none, with the socket closed.
+ * The handshake on an open socket: hello, hello, ready, so that neither side sends messages before both have admitted the other.
+ * On success the socket is paused, so that no frame is lost before the caller listens. On refusal it is closed.
  */
-export async function greet(socket: WebSocket, options: GreetingOptions): Promise<Greeted | PeerRefusal> {
-  const { own, features, first, check, ignore, handshakeMs } = options;
+export async function greet(
+  socket: WebSocket,
+  { own, limits }: PeerContext,
+  { features, dialed, check, ignore }: GreetingOptions,
+): Promise<Greeted | PeerRefusal> {
+  const startMs = performance.now();
+  const timeoutMs = dialed?.timeoutMs ?? handshakeMsMax(limits);
+  // An error event without a listener would end the process.
+  socket.on('error', () => socket.terminate());
   const opening = new Opening(socket);
   const allowLargeFrames = limitFrames(socket, helloBytesMax);
   try {
@@ -43,43 +76,43 @@ export async function greet(socket: WebSocket, options: GreetingOptions): Promis
     const proof = proofOfWebSocket(socket);
     if (proof !== null && 'problem' in proof)
       return refuse(socket, { code: 'WRONG_CERTIFICATE', detail: proof.problem });
-    if (first) socket.send(JSON.stringify(own));
-    const text = await opening.nextText(handshakeMs);
+    if (dialed !== undefined) socket.send(JSON.stringify(own));
+    const text = await opening.nextText(timeoutMs);
     if (typeof text !== 'string') return refuse(socket, text);
     const hello = readHello(text, own);
     if ('code' in hello) return refuse(socket, hello);
     const stranger = proof === null ? null : problemWith(proof, hello);
     if (stranger !== null) return refuse(socket, { code: 'WRONG_CERTIFICATE', detail: stranger });
-    if (ignore(hello)) {
-      setTimeout(() => socket.terminate(), handshakeMs).unref();
+    if (ignore?.(hello) === true) {
+      setTimeout(() => socket.terminate(), limits.handshakeMs).unref();
       return { code: 'TIMEOUT', detail: 'disconnected by fault injection' };
     }
     if (features === null)
       return refuse(socket, { code: 'PROTOCOL_VERSION', detail: unsupportedVersion('node'), node: hello.node });
+    if (dialed !== undefined && hello.node !== dialed.node)
+      return refuse(socket, {
+        code: 'WRONG_NODE',
+        detail: `expected ${dialed.node} at this address, but found ${hello.node}`,
+      });
     const refusal = await check(hello, features);
     if (refusal !== null) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN)
       return { code: 'TIMEOUT', detail: 'the connection closed during the handshake' };
     // The peer may send data as soon as it has this side's next frame.
     allowLargeFrames();
-    if (first) {
-      socket.send(ready);
-      return { hello, features, early: opening.take() };
-    }
-    socket.send(JSON.stringify(own));
-    const answer = await opening.nextText(handshakeMs);
+    socket.send(dialed === undefined ? JSON.stringify(own) : ready);
+    const answer = dialed === undefined ? await opening.nextText(timeoutMs) : ready;
     if (typeof answer !== 'string') return refuse(socket, answer);
     if (answer !== ready)
       return refuse(socket, { code: 'MALFORMED_FRAME', detail: 'the second frame is not a ready message' });
-    return { hello, features, early: opening.take() };
+    return { hello, features, durationMs: performance.now() - startMs, early: opening.frames };
   } finally {
     opening.stop();
   }
 }
 
 function refuse(socket: WebSocket, refusal: PeerRefusal): PeerRefusal {
-  if (socket.isPaused) socket.resume();
-  socket.close(refusalCloseCode, closeReason(refusal.code, refusal.detail));
+  closeWithReason(socket, refusal.code, refusal.detail);
   return refusal;
 }
 
@@ -88,7 +121,8 @@ type Frame = Greeted['early'][number];
 /** The frames of a handshake, one by one; the socket is paused except while one is waited for. */
 class Opening {
   readonly #socket: WebSocket;
-  #frames: Frame[] = [];
+  /** Received and not yet read. */
+  readonly frames: Frame[] = [];
   /** Called when a frame or the end came. */
   #wake: (() => void) | null = null;
   #closed: PeerRefusal | null = null;
@@ -102,17 +136,11 @@ class Opening {
 
   /** The next frame, which must be text; or why it is not there. */
   async nextText(timeoutMs: number): Promise<string | PeerRefusal> {
-    if (this.#frames.length === 0 && this.#closed === null) await this.#wait(timeoutMs);
-    const frame = this.#frames.shift();
+    if (this.frames.length === 0 && this.#closed === null) await this.#wait(timeoutMs);
+    const frame = this.frames.shift();
     if (frame === undefined) return this.#closed ?? { code: 'TIMEOUT', detail: 'no hello was received' };
     if (frame.isBinary) return { code: 'MALFORMED_FRAME', detail: 'the first frame is not a hello' };
     return (frame.data as Buffer).toString();
-  }
-
-  /** What came beyond the handshake; later frames are the caller's. */
-  take(): Frame[] {
-    this.stop();
-    return this.#frames;
   }
 
   stop(): void {
@@ -134,7 +162,7 @@ class Opening {
   readonly #onMessage = (data: RawData, isBinary: boolean): void => {
     // Pausing stops the socket, not the frames of the chunk that was read with this one.
     this.#socket.pause();
-    this.#frames.push({ data, isBinary });
+    this.frames.push({ data, isBinary });
     this.#wake?.();
   };
 
@@ -152,7 +180,7 @@ class Opening {
 /** Why the other side closed instead of greeting. */
 function readRefusal(code: number, reason: string): PeerRefusal {
   const at = reason.indexOf(': ');
-  if (code !== refusalCloseCode || at < 1) return { code: 'TIMEOUT', detail: `the connection closed (${code})` };
+  if (code !== nodeCloseCode || at < 1) return { code: 'TIMEOUT', detail: `the connection closed (${code})` };
   const detail = `reported by the peer: ${reason.slice(at + 2)}`;
   return { code: reason.slice(0, at) as PeerRefusal['code'], detail, isTheirs: true };
 }

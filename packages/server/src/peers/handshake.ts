@@ -1,4 +1,4 @@
-import { isName, type NodeId, type RegionId, replicaId, replicaIdMax, type ReplicaId, utf8Encode } from '@skerry/base';
+import { isName, type NodeId, type RegionId, replicaId, replicaIdMax, type ReplicaId } from '@skerry/base';
 import { z } from 'zod';
 
 /**
@@ -88,14 +88,4 @@ export function readHello(text: string, own: PeerHello): PeerHello | PeerRefusal
     };
   }
   return hello;
-}
-
-/** WebSocket close code of every refusal; the reason tells which. */
-export const refusalCloseCode = 4_000;
-
-/** A close reason: at most 123 bytes of UTF-8 (RFC 6455, section 5.5.1). */
-export function closeReason(code: string, detail: string): string {
-  let reason = `${code}: ${detail}`;
-  while (utf8Encode(reason).length > 123) reason = reason.slice(0, -1);
-  return reason;
 }

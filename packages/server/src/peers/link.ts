@@ -1,21 +1,29 @@
 import { DecodeError, type NodeId, type ReplicaId } from '@skerry/base';
-import { Wire } from '@skerry/link-direct';
 import { decodePeerFrame, type PeerMessage } from '@skerry/replica';
+import { closeWithReason, Keepalive, nodeCloseCode } from '@skerry/sockets';
 import type { RawData, WebSocket } from 'ws';
 import type { PeerLimits } from '../limits.ts';
 import type { Greeted } from './greeting.ts';
-import { closeReason, refusalCloseCode } from './handshake.ts';
 import { isUrgent, Lanes } from './lanes.ts';
 
-/** How long the other side may take to answer a close. */
-const closeMsMax = 500;
 /** A third of the patience of the other side, at 2 Mbit/s. */
 const pieceBytes = 256 * 1_024;
+const notePrefix = 'note:';
 
-export interface PeerLinkEvents {
-  onMessages(link: PeerLink, messages: readonly PeerMessage[]): void;
-  /** `reset`: the other side ended it, rather than a timeout or this side. Called once. */
-  onEnd(link: PeerLink, reset: boolean): void;
+/** One object counts for all links of a mesh. */
+export interface PeerCounters {
+  messagesDropped: number;
+  bytesSent: number;
+  bytesReceived: number;
+}
+
+interface PeerLinkOptions {
+  readonly dialledHere: boolean;
+  readonly limits: PeerLimits;
+  readonly counters: PeerCounters;
+  readonly onMessages: (from: NodeId, messages: readonly PeerMessage[]) => void;
+  /** Called once. `reset`: the other side closed the connection, so its process has probably exited. */
+  readonly onEnd: (link: PeerLink, reset: boolean) => void;
 }
 
 /** A WebSocket to a peer after the handshake. */
@@ -26,35 +34,23 @@ export class PeerLink {
   readonly process: string;
   readonly dialledHere: boolean;
   readonly #socket: WebSocket;
-  readonly #wire: Wire;
+  readonly #keepalive: Keepalive;
   readonly #lanes: Lanes;
-  readonly #limits: PeerLimits;
-  readonly #events: PeerLinkEvents;
+  readonly #options: PeerLinkOptions;
   readonly startedAtMs: number = performance.now();
-  /** Set by {@link probe}: not a byte from then on, for so long, is death. */
-  #probe: { readonly sinceMs: number; readonly withinMs: number } | null = null;
-  #pinged = false;
+  /** The last note from the other side. */
+  note = '';
+  #ownNote = '';
   #ended = false;
-  /** A fault is injected: nothing passes either way, and the socket stays open, as behind a dead cable. */
-  cut = false;
-  messagesDropped = 0;
-  bytesSent = 0;
-  bytesReceived = 0;
 
-  constructor(
-    socket: WebSocket,
-    { hello }: Greeted,
-    options: {
-      readonly dialledHere: boolean;
-      readonly limits: PeerLimits;
-      readonly events: PeerLinkEvents;
-    },
-  ) {
+  constructor(socket: WebSocket, { hello, durationMs }: Greeted, options: PeerLinkOptions) {
     this.#socket = socket;
-    this.#wire = new Wire(socket);
+    this.#options = options;
+    const onDead = (): void => (this.isCut ? this.#end(false) : this.terminate());
+    this.#keepalive = new Keepalive(socket, { limits: options.limits, graceMs: durationMs, onDead });
     this.#lanes = new Lanes({
       write: (frame) => {
-        this.bytesSent += frame.length;
+        options.counters.bytesSent += frame.length;
         sendInPieces(socket, frame);
       },
       ask: (text) => socket.ping(text),
@@ -63,95 +59,90 @@ export class PeerLink {
     this.replica = hello.replica;
     this.process = hello.process;
     this.dialledHere = options.dialledHere;
-    this.#limits = options.limits;
-    this.#events = options.events;
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
     socket.on('ping', (data: Buffer) => {
-      if (this.cut) return;
-      this.#heard();
+      if (this.isCut) return;
+      this.#keepalive.received();
       socket.pong(data);
+      this.#readNote(data.toString());
     });
     socket.on('pong', (data: Buffer) => {
-      if (this.cut || this.#ended) return;
-      this.#heard();
+      if (this.isCut || this.#ended) return;
+      this.#keepalive.received();
       this.#lanes.answered(data.toString());
     });
     socket.on('close', (code, reason) => {
       // A refusal comes from a process that lives on.
-      this.#end(!this.cut && (code !== refusalCloseCode || reason.toString().startsWith('STOPPING')));
+      this.#end(!this.isCut && (code !== nodeCloseCode || reason.toString().startsWith('STOPPING')));
     });
     // What came was no WebSocket frame, or one beyond the limit.
     socket.on('error', () => this.terminate());
   }
 
-  /** Takes the frames that came with the handshake, then whatever comes. */
+  get isCut(): boolean {
+    return this.#keepalive.isMuted;
+  }
+
+  /** Fault injection: nothing passes either way and the socket stays open, as with a broken cable. */
+  cut(): void {
+    this.#keepalive.isMuted = true;
+  }
+
+  /** Delivers the frames that arrived with the handshake, and starts reading. */
   start(early: Greeted['early']): void {
     for (const { data, isBinary } of early) this.#receive(data, isBinary);
     this.#socket.resume();
   }
 
-  /** Drops messages when the other side does not keep up or is cut off: whoever sent them sends anew. */
+  /** Drops messages if the peer does not keep up. Their senders retry. */
   send(messages: readonly PeerMessage[]): void {
     if (this.#ended) return;
-    const { unsentBytesMax } = this.#limits;
-    const { bufferedAmount } = this.#socket;
-    if (this.cut || bufferedAmount > unsentBytesMax) {
-      this.messagesDropped += messages.length;
-      return;
-    }
-    // What waits here holds up nothing that is urgent.
-    const taken = this.#lanes.waitingBytes + bufferedAmount > unsentBytesMax ? messages.filter(isUrgent) : messages;
-    this.messagesDropped += messages.length - taken.length;
+    const { limits, counters } = this.#options;
+    const roomBytes = this.isCut ? -1 : limits.unsentBytesMax - this.#socket.bufferedAmount;
+    // Urgent messages overtake the queue, so its size does not count against them.
+    const taken = roomBytes < 0 ? [] : this.#lanes.waitingBytes > roomBytes ? messages.filter(isUrgent) : messages;
+    counters.messagesDropped += messages.length - taken.length;
     if (taken.length > 0) this.#lanes.send(taken);
   }
 
-  /** Called every now and then: pings a link that is idle, ends one that is dead. */
-  check(nowMs: number): void {
-    const silentMs = this.#wire.silentMs(nowMs, this.cut);
-    if (this.#probe !== null && nowMs - silentMs > this.#probe.sinceMs) this.#probe = null;
-    if (
-      silentMs > this.#limits.deadMs ||
-      (this.#probe !== null && nowMs - this.#probe.sinceMs > this.#probe.withinMs)
-    ) {
-      this.#end(false);
-      // Behind a dead cable the other side would not learn of it either.
-      if (!this.cut) this.#socket.terminate();
-      return;
-    }
-    if (silentMs > this.#limits.pingMs && !this.#pinged && !this.cut) {
-      this.#pinged = true;
-      this.#socket.ping();
-    }
+  /** A note is the payload of a ping (at most 125 bytes), which version 0.2 echoes without reading it. */
+  sendNote(note: string): void {
+    if (this.#ended || this.isCut || note === this.#ownNote) return;
+    this.#ownNote = note;
+    this.#socket.ping(notePrefix + note);
   }
 
-  /** The other side seems to think that this link is dead: it has `withinMs` to prove the contrary. */
-  probe(nowMs: number, withinMs: number): void {
-    if (this.#probe !== null || this.cut) return;
-    this.#probe = { sinceMs: nowMs, withinMs };
-    this.#socket.ping();
+  /** The peer seems to consider this link dead. It has `withinMs` to respond on it. */
+  probe(withinMs: number): void {
+    this.#keepalive.probe(withinMs);
   }
 
-  /** Closes from this side; the end is reported at once. */
   close(code: string, detail: string): void {
     this.#end(false);
-    this.#socket.close(refusalCloseCode, closeReason(code, detail));
-    setTimeout(() => this.#socket.terminate(), closeMsMax).unref();
+    closeWithReason(this.#socket, code, detail);
   }
 
-  /** Without a word. */
+  /** Closes without telling the peer why. */
   terminate(): void {
     this.#end(false);
     this.#socket.terminate();
   }
 
+  #readNote(payload: string): void {
+    if (!payload.startsWith(notePrefix)) return;
+    // The peer misses a ping that arrives together with the end of the handshake. Its own first note shows that it listens now.
+    if (this.note === '' && this.#ownNote !== '') this.#socket.ping(notePrefix + this.#ownNote);
+    this.note = payload.slice(notePrefix.length);
+  }
+
   #receive(data: RawData, isBinary: boolean): void {
-    if (this.cut || this.#ended) return;
-    this.#heard();
+    if (this.isCut || this.#ended) return;
+    this.#keepalive.received();
     if (!isBinary || !(data instanceof Uint8Array)) {
       this.close('MALFORMED_FRAME', 'frames between nodes must be binary');
       return;
     }
-    this.bytesReceived += data.length;
+    this.#options.counters.bytesReceived += data.length;
     let messages: readonly PeerMessage[];
     try {
       messages = decodePeerFrame(data);
@@ -160,19 +151,14 @@ export class PeerLink {
       this.close('MALFORMED_FRAME', error.message);
       return;
     }
-    this.#events.onMessages(this, messages);
-  }
-
-  #heard(): void {
-    this.#wire.heard();
-    this.#probe = null;
-    this.#pinged = false;
+    this.#options.onMessages(this.node, messages);
   }
 
   #end(reset: boolean): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#events.onEnd(this, reset);
+    this.#keepalive.stop();
+    this.#options.onEnd(this, reset);
   }
 }
 

@@ -8,7 +8,7 @@ import { keptLog, silentLog } from '../testing/logs.ts';
 import { introduce, startMeshNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 import type { PeerHello } from './handshake.ts';
-import { Parley } from './parley.ts';
+import { BootstrapCheck } from './bootstrap-check.ts';
 
 const detail = 'the node runs version 0.1: do a rolling upgrade to 0.2 first, or stop all nodes and start them on 0.3';
 const limits = { redialMsMin: 5, redialMsMax: 10 };
@@ -60,7 +60,7 @@ test('a node with an empty data directory does not form a region with a 0.1 node
   const { node, oldHello } = await start();
   const { url } = await listenAsOldNode(oldHello);
   const told: string[] = [];
-  const parley = new Parley({
+  const bootstrapCheck = new BootstrapCheck({
     own: node.mesh.hello,
     features: [],
     voters: [{ node: oldHello.node, peerUrl: url }],
@@ -76,7 +76,7 @@ test('a node with an empty data directory does not form a region with a 0.1 node
       waits: (whom) => told.push(...whom),
     },
   });
-  onTestFinished(() => parley.stop());
+  onTestFinished(() => bootstrapCheck.stop());
   await until('a report', () => told.length > 0, 20_000);
   expect(told[0]).toContain(detail);
 });

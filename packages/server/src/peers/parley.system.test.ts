@@ -6,7 +6,7 @@ import { introduce, startMeshNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 import { emptyWords } from './features.ts';
 import { listenForPeers } from './listener.ts';
-import { Parley } from './parley.ts';
+import { BootstrapCheck } from './bootstrap-check.ts';
 
 test('a voter that says it waits for its data is asked again, whoever of the two dialled', async () => {
   const words: string[] = [];
@@ -14,7 +14,7 @@ test('a voter that says it waits for its data is asked again, whoever of the two
   const node = nodeId('a');
   const events: string[] = [];
   const limits = { ...defaultPeerLimits, redialMsMax: 250 };
-  const parley = new Parley({
+  const bootstrapCheck = new BootstrapCheck({
     own: { ...b.mesh.hello, node, replica: replicaId(7), process: '7000000000000000' },
     features: [],
     voters: [{ node: b.node, peerUrl: b.url }],
@@ -34,8 +34,8 @@ test('a voter that says it waits for its data is asked again, whoever of the two
     host: '127.0.0.1',
     port: 0,
     limits,
-    features: () => [parley.word],
-    greeter: () => parley,
+    features: () => [bootstrapCheck.word],
+    greeter: () => bootstrapCheck,
     link: () => null,
   });
   await until('the first answer', () => b.events.includes(`up a ${emptyWords.new}`));

@@ -43,6 +43,7 @@ test.each([
   ['TLS was turned on, and the peer is not in the settings', loopback, 'ws://127.0.0.1:PORT', null],
   ['TLS was turned on with a new port', loopback, 'ws://127.0.0.1:1', 'wss://127.0.0.1:PORT'],
   ['TLS was turned off', null, 'wss://127.0.0.1:PORT', 'ws://127.0.0.1:PORT'],
+  ['the stored address is outdated', null, 'ws://127.0.0.1:1', 'ws://127.0.0.1:PORT'],
   ['the configured address is outdated', loopback, 'wss://127.0.0.1:PORT', 'wss://127.0.0.1:1'],
 ])('nodes connect when %s', async (...[, hosts, stored, configured]) => {
   const b = await startMeshNode('b', { certificates: hosts && (await certificatesFor('b', hosts)) });

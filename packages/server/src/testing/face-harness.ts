@@ -1,5 +1,5 @@
 import type { Answer, ClientRequest, Seen } from '@skerry/replica';
-import { HttpFace } from '../http/face.ts';
+import { HttpApi } from '../http/face.ts';
 import { defaultClientLimits, type ClientLimits } from '../limits.ts';
 import { Origins } from '../origins.ts';
 import { OpenRequests } from '../requests.ts';
@@ -15,7 +15,7 @@ export class FaceHarness {
   /** null: no answer ever. */
   reply: (request: ClientRequest) => Answer | null;
   seen: Seen = { version: 0, partitions: [] };
-  readonly face: HttpFace;
+  readonly face: HttpApi;
   readonly #handles: number[] = [];
   readonly #deliver: OpenRequests['deliver'];
 
@@ -34,12 +34,13 @@ export class FaceHarness {
       watchReady: () => {},
     });
     this.#deliver = (answers) => requests.deliver(answers);
-    this.face = new HttpFace({
+    this.face = new HttpApi({
       version: '1.2.3',
       region: 'north',
       partitionCount: 4,
       limits: { ...defaultClientLimits, httpJsonBytesMax: 4_000, ...limits },
       valueBytesMax: 1_000,
+      rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
       requests,
       origins: new Origins(allowedOrigins),
       clusterNowMs: () => 1_700_000_000_000,

@@ -149,6 +149,14 @@ export class FakeReplica implements ReplicaLike {
     throw new Error('a fake replica has no partitions to record');
   }
 
+  leasedKeys(): Iterable<readonly string[]> {
+    return [['skerry/lock/a', '\0internal'], ['service']];
+  }
+
+  declareFirstRegion(): void {
+    this.regionStatus = this.regionStatus.map((one) => (one.state === 'self' ? { ...one, synchronized: true } : one));
+  }
+
   saveApplied(): void {
     this.#note({ kind: 'saveApplied' });
   }
@@ -170,7 +178,11 @@ export class FakeReplica implements ReplicaLike {
     this.#directory = null;
     this.#regions = null;
     this.#link = null;
-    return idle ? null : { batch, messages, answers, directory, link, regions };
+    return idle ? null : { batch, messages, answers, parked: [], directory, link, regions };
+  }
+
+  regionKnows(): boolean {
+    return true;
   }
 
   clusterNowMs(): number {
@@ -189,6 +201,10 @@ export class FakeReplica implements ReplicaLike {
     return this.conflicts;
   }
 
+  votingRegions(): ReturnType<ReplicaLike['votingRegions']> {
+    return { kind: 'voters', version: 0, voters: [], mayVote: false, incarnation: 0, lockTtlMsMax: 0, pending: null };
+  }
+
   placementWarnings(): ReturnType<ReplicaLike['placementWarnings']> {
     return [];
   }
@@ -197,6 +213,7 @@ export class FakeReplica implements ReplicaLike {
     return this.nodeStatus;
   }
 
+  readonly isRemoved: boolean = false;
   readonly commitLatency: Latency = new Latency();
 
   metrics(): Readonly<Record<string, number>> {

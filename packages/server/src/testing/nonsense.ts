@@ -69,6 +69,8 @@ export class Nonsense {
     const lease = (): string => this.#pick('l', '.', 'l'.repeat(64));
     const leased = (): { lease?: string } => this.#rarely<{ lease?: string }>(() => ({ lease: lease() }), {});
     const access = () => ({ key: key(), consistent: this.#flag() });
+    const past = () => ({ ...access(), prefix: this.#flag(), limit: limit() });
+    const explained = (): object => this.#rarely<object>(() => ({ message: this.#text() }), {});
     const copies = (name: 'r' | 'w'): object => this.#rarely<object>(() => ({ [name]: this.#positive() }), {});
     const value = (): Uint8Array | null => this.#pick(null, this.#bytes());
     const stranger = () => nodeId(this.#pick('d', 'e', 'n'.repeat(64)));
@@ -118,7 +120,24 @@ export class Nonsense {
         limit: limit(),
         before: this.#pick(this.#text(), `${partition()}:${this.#count()}`),
       }),
-      set: () => ({ ...access(), ...copies('w'), ...leased(), value: this.#bytes() }),
+      history: () => ({
+        ...past(),
+        ...this.#pick(
+          {},
+          { sinceMs: this.#count() },
+          { before: this.#pick(this.#text(), `${partition()}:${this.#count()}:1_2`) },
+        ),
+      }),
+      range: () => ({
+        ...past(),
+        after: this.#rarely(key, ''),
+        changedOnly: this.#flag(),
+        ...this.#pick({}, { revision: this.#pick(2, this.#count()) }, { timeMs: this.#count() }),
+      }),
+      purge: () => ({ key: key() }),
+      historyStatus: () => ({}),
+      setHistory: () => ({ enabled: this.#rarely(() => false, true) }),
+      set: () => ({ ...access(), ...copies('w'), ...leased(), ...explained(), value: this.#bytes() }),
       delete: () => ({ ...access(), ...copies('w') }),
       update: () => ({ ...access(), ...copies('w'), change: this.#change() as never }),
       swap: () => ({ key: key(), newValue: value(), oldValue: value(), ...leased() }),
@@ -139,6 +158,9 @@ export class Nonsense {
       }),
       status: () => ({}),
       regions: () => ({}),
+      voters: () => ({}),
+      replicated: () => ({}),
+      forceVoters: () => ({ region: someRegion(), voting: this.#pick(true, false) }),
       transferLeadership: () => ({ partition: this.#pick(null, partition()), to: this.#pick(null, node()) }),
       changeMembers: () => ({ add: this.#few(member), remove: this.#rarely(() => this.#few(stranger), []) }),
       splitPartitions: () => ({ count: this.#pick(1, 2, 3, 65_537, 2 ** 32, 2 ** 52, huge) }),

@@ -77,7 +77,7 @@ export class SecureRegion {
     const base = port === 'admin' ? this.server.adminUrl : this.server.clientUrl.replace('ws:', 'http:');
     const headers = { authorization: `Bearer ${token}`, connection: 'close' };
     if (body === undefined) return fetch(base + path, { method, headers });
-    const json = { ...headers, 'content-type': 'application/json' };
+    const json = { ...headers, 'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json` };
     return fetch(base + path, { method, headers: json, body: JSON.stringify(body) });
   }
 

@@ -28,7 +28,7 @@ export class Watcher {
   #pages: WatchEvent[] | null = null;
   #connection = 0;
   #handle: RequestHandle | null = null;
-  #life: World['firstLife'] = null;
+  #restores = 0;
   #isFinishing = false;
 
   constructor(world: World, random: SeededRandom) {
@@ -55,9 +55,10 @@ export class Watcher {
     const random = this.#random;
     const connection = this.#connection;
     this.#pages = null;
-    // The manual has operators restart watches after a restore, which reuses log indices.
-    if (this.#life !== world.firstLife || (!this.#isFinishing && randomChance(random, 0.3))) this.#cursor = '';
-    this.#life = world.firstLife;
+    // Nodes that are restored without `--restored` cannot know that log indices are reused.
+    const isLost = this.#restores !== world.untoldRestores;
+    if (isLost || (!this.#isFinishing && randomChance(random, 0.3))) this.#cursor = '';
+    this.#restores = world.untoldRestores;
     const machine = world.machine(randomPick(random, [...world.members]));
     const { life } = machine;
     const again = (): void => {

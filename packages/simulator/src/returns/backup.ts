@@ -84,6 +84,7 @@ export class Backup {
         if (!machine.isUp) world.start(machine);
       });
     if (isTold) return;
+    world.untoldRestores++;
     world.isClosed = true;
     counts.open++;
     this.#openWhenLevel();

@@ -33,6 +33,7 @@ export class Front implements ConnectionHost {
   readonly cluster: string = 'sim';
   readonly limits: ClientLimits = defaultClientLimits;
   readonly requests: OpenRequests;
+  readonly backlog: ConnectionHost['backlog'] = new Set();
   readonly #options: FrontOptions;
   readonly #life: number;
   readonly #members: MembersView;
@@ -46,11 +47,18 @@ export class Front implements ConnectionHost {
     this.#life = machine.life;
     this.#members = new MembersView(region, plan.partitionCount);
     // Whoever calls these runs within an input of the machine.
-    this.requests = new OpenRequests({
-      request: (handle, request) => machine.replica?.request(firstHandle + handle, request, machine.now),
-      cancel: (handle) => machine.replica?.cancel(firstHandle + handle),
-      watchReady: (handle) => machine.replica?.watchReady(firstHandle + handle, machine.now),
-    });
+    this.requests = new OpenRequests(
+      {
+        request: (handle, request) => machine.replica?.request(firstHandle + handle, request, machine.now),
+        cancel: (handle) => machine.replica?.cancel(firstHandle + handle),
+        watchReady: (handle) => machine.replica?.watchReady(firstHandle + handle, machine.now),
+      },
+      {
+        partitionCount: plan.partitionCount,
+        nowMs: () => this.nowMs(),
+        later: (delayMs, run) => this.later(delayMs, run),
+      },
+    );
   }
 
   /** `heardBytes`: those that came from the client by now. */

@@ -47,7 +47,7 @@ export class Stock {
     return this.#refused > 0 && this.#sold > 0;
   }
 
-  /** When the world is whole: `isWhole`, no region was evicted or lost its disks. */
+  /** When the world is whole: `isWhole`, no region lost its disks. */
   async finish(db: Client, { isWhole }: { readonly isWhole: boolean }): Promise<void> {
     if (this.#deliveredPerhaps === 0) return;
     const { value } = await db.boundedCounter(stockKey).get();

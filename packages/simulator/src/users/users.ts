@@ -74,10 +74,10 @@ export class Users {
   async #countStock(): Promise<void> {
     const { stock } = this.#evidence;
     const [user] = this.#users;
-    const { sometimes, evicted, plan } = this.#system;
+    const { sometimes, plan } = this.#system;
     if (user === undefined) return;
     if (stock.wasSoldOut) sometimes.saw('sale refused');
-    const isWhole = evicted.size === 0 && !plan.faults.has('disksLost') && !plan.faults.has('wipe');
+    const isWhole = !plan.faults.has('disksLost') && !plan.faults.has('wipe');
     await this.#ended(stock.finish(user.db, { isWhole }));
   }
 

@@ -12,7 +12,7 @@ export interface JournalBatch {
   readonly bytes: number;
   readonly keys: readonly string[];
   /** For each key its length in bytes, where its value begins, and the length of that; -1: deleted. */
-  readonly places: readonly number[];
+  readonly places: ArrayLike<number>;
 }
 
 const headBytes = 6;
@@ -23,16 +23,18 @@ export function encodeJournalBatch(writes: readonly StorageWrite[]): JournalBatc
   for (const { key, value } of writes) bytes += headBytes + keyLength(key) + (value?.length ?? 0);
   const content = Buffer.allocUnsafeSlow(bytes);
   const view = new DataView(content.buffer, content.byteOffset, bytes);
-  const keys: string[] = [];
-  const places: number[] = [];
+  const keys = writes.map(({ key }) => key);
+  const places = new Int32Array(3 * writes.length);
   let at = 0;
+  let place = 0;
   for (const { key, value } of writes) {
     const keyBytes = writeKey(content, key, at + headBytes);
     view.setUint16(at, keyBytes, true);
     view.setUint32(at + 2, value?.length ?? deleted, true);
     at += headBytes + keyBytes;
-    keys.push(key);
-    places.push(keyBytes, at, value?.length ?? -1);
+    places[place++] = keyBytes;
+    places[place++] = at;
+    places[place++] = value?.length ?? -1;
     if (value === null) continue;
     content.set(value, at);
     at += value.length;

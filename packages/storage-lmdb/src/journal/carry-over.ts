@@ -67,6 +67,11 @@ export async function removeJournal({ folder, environment, identity }: Folder): 
 function requireDowngradable({ folder, environment }: Pick<Folder, 'folder' | 'environment'>): void {
   const obstacle = closedWayBack(new LmdbReader(environment, () => {}, null));
   if (obstacle === null) return;
+  if (obstacle === 'revisions')
+    throw new StorageOpenError(
+      'FORMAT_VERSION',
+      `the partitions in ${folder} have recorded history, which no version before 0.3 can read`,
+    );
   const what = obstacle === 'split' ? 'have split' : 'use causal-context merge';
   throw new StorageOpenError(
     'FORMAT_VERSION',

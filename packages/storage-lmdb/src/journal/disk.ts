@@ -34,6 +34,7 @@ export interface JournalDisk {
 const syncsOnWrite = process.platform === 'linux';
 const writeFlags = constants.O_WRONLY | (syncsOnWrite ? constants.O_DSYNC : 0);
 const fillBytes = 256 * 1_024;
+const fillsPerWrite = 64;
 const writePieces = promisify(writev);
 const openToWrite = promisify(openDescriptor);
 const sync = promisify(fdatasync);
@@ -81,12 +82,7 @@ export class FolderDisk implements JournalDisk {
   async write(file: number, at: number, pieces: readonly Uint8Array[]): Promise<void> {
     let descriptor = this.#open.get(file);
     if (descriptor === undefined) this.#open.set(file, (descriptor = await openToWrite(this.#path(file), writeFlags)));
-    const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    let { bytesWritten: written } = await writePieces(descriptor, pieces, at);
-    // The disk took a part: what it says to the rest tells why.
-    const whole = written < length ? Buffer.concat(pieces) : null;
-    while (whole !== null && written < length)
-      written += (await writePieces(descriptor, [whole.subarray(written)], at + written)).bytesWritten;
+    await writeAll(descriptor, pieces, at);
     if (!syncsOnWrite) await sync(descriptor);
   }
 
@@ -120,15 +116,34 @@ export class FolderDisk implements JournalDisk {
   }
 }
 
-/** With zeros that are written, not left out: later writes then change no more than the bytes themselves, and find their room. */
+async function writeAll(descriptor: number, pieces: readonly Uint8Array[], at: number): Promise<void> {
+  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  let { bytesWritten: written } = await writePieces(descriptor, pieces, at);
+  // After a short write, writing the rest either succeeds or reports the cause.
+  const whole = written < length ? Buffer.concat(pieces) : null;
+  while (whole !== null && written < length)
+    written += (await writePieces(descriptor, [whole.subarray(written)], at + written)).bytesWritten;
+}
+
+/**
+ * The zeros are written out, so that later writes need no allocation and change no metadata. They go in few calls, because each call
+ * waits for a turn of the event loop, and an overloaded leader would fill its journal before the next file is ready.
+ */
 async function makeFile(path: string, page: Uint8Array, bytes: number): Promise<void> {
   const file = await open(path, 'w', 0o600);
   try {
-    // Unlike `write`, this goes on from where it was, and is not done before the disk has all of it.
-    await file.writeFile(page);
     const zeros = Buffer.alloc(fillBytes);
-    for (let left = bytes - page.length; left > 0; left -= zeros.length)
-      await file.writeFile(zeros.subarray(0, Math.min(left, zeros.length)));
+    for (let at = 0; at < bytes;) {
+      const pieces = at === 0 ? [page] : [];
+      let end = at === 0 ? page.length : at;
+      while (end < bytes && pieces.length < fillsPerWrite) {
+        const piece = zeros.subarray(0, Math.min(bytes - end, fillBytes));
+        pieces.push(piece);
+        end += piece.length;
+      }
+      await writeAll(file.fd, pieces, at);
+      at = end;
+    }
     await file.sync();
   } finally {
     await file.close();

@@ -129,7 +129,7 @@ export class Journal {
     this.#count++;
     this.#at += bytes;
     // If there is no room for it, whoever needs it will notice.
-    if (this.#at > this.#fileBytes / 2) this.#makeNext(0).catch(() => {});
+    if (this.#at > this.#fileBytes / 4) this.#makeNext(0).catch(() => {});
     return this.#file;
   }
 

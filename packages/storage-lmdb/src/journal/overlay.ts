@@ -51,10 +51,13 @@ export class Overlay {
     (this.#files[0] as File).bytes += content.length;
     const top = this.#layers[0] as Layer;
     const memory = { bytes: content, buffer: content.buffer, byteOffset: content.byteOffset };
+    // The table copies the numbers, so one object serves for all keys.
+    const place = { memory, keyBytes: 0, at: 0, length: 0 };
     for (let i = 0; i < keys.length; i++) {
-      const keyBytes = places[3 * i] as number;
-      const at = places[3 * i + 1] as number;
-      top.set(keys[i] as string, { memory, keyBytes, at, length: places[3 * i + 2] as number });
+      place.keyBytes = places[3 * i] as number;
+      place.at = places[3 * i + 1] as number;
+      place.length = places[3 * i + 2] as number;
+      top.set(keys[i] as string, place);
     }
   }
 
@@ -68,7 +71,7 @@ export class Overlay {
       *keys() {
         for (const layer of oldest.layers) {
           const newer = full.slice(0, full.indexOf(layer));
-          for (const key of layer.keys()) if (!newer.some((one) => one.has(key))) yield key;
+          for (const key of layer.keys()) if (!isInAny(newer, key)) yield key;
         }
       },
       write: (key) => ({ key, value: find(oldest.layers, key) ?? null }),
@@ -104,6 +107,11 @@ export class Overlay {
     this.#files = files;
     this.#layers = files.flatMap(({ layers }) => layers);
   }
+}
+
+function isInAny(layers: readonly Layer[], key: string): boolean {
+  for (const layer of layers) if (layer.has(key)) return true;
+  return false;
 }
 
 function newLayer(): Layer {

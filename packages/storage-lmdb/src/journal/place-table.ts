@@ -74,8 +74,7 @@ export class PlaceTable implements KeyTable<Place> {
 
   *keys(prefix = ''): Iterable<string> {
     for (let number = 1; number <= this.#size; number++) {
-      const place = this.#placeOf(number);
-      if (compareStart(place, prefix) !== 'differs') yield keyOf(place);
+      if (this.#compareStart(number, prefix) !== 'differs') yield this.#keyOf(number);
     }
   }
 
@@ -85,8 +84,37 @@ export class PlaceTable implements KeyTable<Place> {
     const mask = slots.length - 2;
     for (let slot = (hash << 1) & mask; ; slot = (slot + 2) & mask) {
       const number = slots[slot + 1] as number;
-      if (number === 0 || (slots[slot] === hash && isOf(this.#placeOf(number), key))) return slot;
+      if (number === 0 || (slots[slot] === hash && this.#isOf(number, key))) return slot;
     }
+  }
+
+  #isOf(number: number, key: string): boolean {
+    const start = this.#compareStart(number, key);
+    if (start === 'unknown') return this.#keyOf(number) === key;
+    return start === 'same' && this.#entries[(number - 1) * entryLength + 1] === key.length;
+  }
+
+  /** Whether the key begins with `text`, as far as that is ASCII. */
+  #compareStart(number: number, text: string): 'same' | 'differs' | 'unknown' {
+    const entry = (number - 1) * entryLength;
+    const keyBytes = this.#entries[entry + 1] as number;
+    if (keyBytes < text.length) return 'differs';
+    const { bytes } = this.#memories[this.#entries[entry] as number] as Memory;
+    const start = (this.#entries[entry + 2] as number) - keyBytes;
+    for (let i = 0; i < text.length; i++) {
+      const unit = text.charCodeAt(i);
+      if (unit >= 0x80) return 'unknown';
+      if (unit !== bytes[start + i]) return 'differs';
+    }
+    return 'same';
+  }
+
+  #keyOf(number: number): string {
+    const { memory, keyBytes, at } = this.#placeOf(number);
+    const start = at - keyBytes;
+    return (
+      asciiText(memory.bytes, start, at) ?? Buffer.from(memory.buffer, memory.byteOffset + start, keyBytes).toString()
+    );
   }
 
   #placeOf(number: number): Place {
@@ -117,27 +145,6 @@ export class PlaceTable implements KeyTable<Place> {
     this.#entries = entries;
     this.#slots = slots;
   }
-}
-
-function isOf(place: Place, key: string): boolean {
-  const start = compareStart(place, key);
-  return start === 'unknown' ? keyOf(place) === key : start === 'same' && place.keyBytes === key.length;
-}
-
-/** Whether the key begins with `text`, as far as that is ASCII. */
-function compareStart({ memory: { bytes }, keyBytes, at }: Place, text: string): 'same' | 'differs' | 'unknown' {
-  if (keyBytes < text.length) return 'differs';
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i);
-    if (unit >= 0x80) return 'unknown';
-    if (unit !== bytes[at - keyBytes + i]) return 'differs';
-  }
-  return 'same';
-}
-
-function keyOf({ memory: { bytes, buffer, byteOffset }, keyBytes, at }: Place): string {
-  const start = at - keyBytes;
-  return asciiText(bytes, start, at) ?? Buffer.from(buffer, byteOffset + start, keyBytes).toString();
 }
 
 /** Drawn, so that nobody can choose keys that all want one slot. Nothing that is stored or told depends on it. */

@@ -8,7 +8,7 @@ import { storyOf } from '../../model/story.ts';
 import { lineOf } from '../../model/views.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { Preview, Shown } from '../../parts/shown.tsx';
-import { timeText } from '../../parts/text.ts';
+import { timeText } from '../../model/text.ts';
 import { outcomeTexts } from '../keys/outcome.ts';
 
 type Record = Conflict<Uint8Array>;

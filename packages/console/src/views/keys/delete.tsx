@@ -4,7 +4,7 @@ import { whyOf } from '../../parts/asked.ts';
 import type { OpenKey } from './open-key.ts';
 import { outcomeTexts } from './outcome.ts';
 
-/** Deletes the key as it was shown when that was asked for, and nothing newer. */
+/** Deletes the key only if it still has the version that the user saw. */
 export function Delete({
   name,
   region,

@@ -4,11 +4,12 @@ import { useState } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { readKey } from '../../io/keys.ts';
 import type { Cluster } from '../../model/cluster.ts';
-import { typeNames, viewOf } from '../../model/views.ts';
+import { typeNameOf, viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { Shown } from '../../parts/shown.tsx';
+import { ChangeList } from '../history/list.tsx';
 import { Delete } from './delete.tsx';
-import { History } from './history.tsx';
+import { DiscardedWrites } from './discarded.tsx';
 import { Value } from './value.tsx';
 import { Whereabouts } from './whereabouts.tsx';
 
@@ -49,7 +50,7 @@ export function KeyView({ name, region, cluster, databases, onGone }: KeyProps):
         {asked.state === 'here' && (
           <>
             {!asked.value.isCommitted && (
-              <p class="wrongs" role="status">
+              <p class="between" role="status">
                 {region} has no quorum. This is the local view of one node, and edits need a quorum.
               </p>
             )}
@@ -61,8 +62,19 @@ export function KeyView({ name, region, cluster, databases, onGone }: KeyProps):
           </>
         )}
       </section>
+      <section class="card" aria-labelledby="key-history">
+        <h2 id="key-history">History</h2>
+        <ChangeList
+          name={name}
+          isPrefix={false}
+          pageChanges={5}
+          region={region}
+          databases={databases}
+          onWritten={refresh}
+        />
+      </section>
       <Whereabouts name={name} region={region} cluster={cluster} databases={databases} />
-      <History name={name} region={region} databases={databases} />
+      <DiscardedWrites name={name} region={region} databases={databases} />
     </div>
   );
 }
@@ -73,7 +85,7 @@ function Facts({ entry }: { readonly entry: Entry<Uint8Array> | null }): JSX.Ele
   return (
     <dl class="facts">
       <dt>Type</dt>
-      <dd>{typeNames[view.type]}</dd>
+      <dd>{typeNameOf(view)}</dd>
       <dt>Version</dt>
       <dd>
         <code>{entry.version}</code>

@@ -6,14 +6,15 @@ import { whyOf } from '../../parts/asked.ts';
 import { ContentOf } from '../../parts/content.tsx';
 import { fieldOf } from '../../parts/field.ts';
 import { Preview } from '../../parts/shown.tsx';
-import { numberText } from '../../parts/text.ts';
+import { type Column, Table } from '../../parts/table.tsx';
+import { numberText } from '../../model/text.ts';
 import { lineOf } from '../../model/views.ts';
 import type { OpenKey } from './open-key.ts';
 import { outcomeTexts } from './outcome.ts';
 
 const bounded = { blocking: false, timeoutMs: 5_000 } as const;
 
-/** What all writes of merging types answer, as far as it is looked at. */
+/** The part of a write's response that the editors use. */
 type Written = Promise<{ readonly outcome?: string }>;
 
 /** Changes of these types merge with those of others, so they need no comparison. */
@@ -70,6 +71,47 @@ export function CounterEditor(props: OpenKey & { readonly total: bigint }): JSX.
           Add <input name="amount" type="number" step="1" defaultValue="1" required />
         </label>
         <button type="submit">Add</button>
+      </ChangeForm>
+    </>
+  );
+}
+
+interface Share {
+  readonly region: string;
+  readonly left: string;
+}
+
+const shareColumns: readonly Column<Share>[] = [
+  { heading: 'Region', cell: ({ region }) => region },
+  { heading: 'Share', cell: ({ left }) => numberText(BigInt(left)), isNumber: true },
+];
+
+export function BoundedCounterEditor(
+  props: OpenKey & { readonly total: bigint; readonly shares: readonly Share[] },
+): JSX.Element {
+  const [problem, change] = useChange(props);
+  const { name, region, total, shares } = props;
+  const submit = (form: HTMLFormElement): void => {
+    const amount = Number(fieldOf(form, 'amount'));
+    const action = fieldOf(form, 'action') === 'take' ? 'take' : 'add';
+    change(async (db) => {
+      const result = await db.boundedCounter(name)[action](amount, bounded);
+      if (result.outcome === 'refused')
+        throw new Error(`Nothing was taken: the share of ${region} is less than ${numberText(amount)}.`);
+      return result;
+    });
+  };
+  return (
+    <>
+      <p class="big">{numberText(total)}</p>
+      <Table caption="Share of each region" columns={shareColumns} rows={shares} keyOf={(share) => share.region} />
+      <ChangeForm problem={problem} onSubmit={submit}>
+        <select name="action" aria-label="Operation">
+          <option value="add">Add to {region}</option>
+          <option value="take">Take from {region}</option>
+        </select>
+        <input name="amount" aria-label="Amount" type="number" min="1" step="1" defaultValue="1" required />
+        <button type="submit">Apply</button>
       </ChangeForm>
     </>
   );
@@ -136,7 +178,7 @@ export function SetEditor(props: OpenKey & { readonly elements: readonly Uint8Ar
 
 interface MultiProps extends OpenKey {
   readonly values: readonly Uint8Array[];
-  /** Of what is shown: a write that names it replaces exactly that. */
+  /** The causal context of the values shown. A write with this context replaces exactly those values. */
   readonly context: string;
 }
 

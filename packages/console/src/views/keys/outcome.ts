@@ -1,4 +1,4 @@
-/** What became of a write that got no answer in time. */
+/** Messages for the outcomes of a write that timed out. */
 export const outcomeTexts = {
   notApplied: 'No quorum responded in time. The change was not applied and never will be.',
   undecided:

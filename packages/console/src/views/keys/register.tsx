@@ -12,14 +12,14 @@ interface RegisterProps extends OpenKey {
 }
 
 interface Edit {
-  /** What the edit began with: it is written only if that still stands. */
+  /** The value when the edit began. Saving succeeds only if the key still has it. */
   readonly from: Uint8Array | null;
   readonly text: string;
   readonly isWindows: boolean;
   readonly problem: string;
 }
 
-/** Values beyond this are no text to be edited in a page. */
+/** Larger values are read-only. */
 const editedMax = 65_536;
 
 export function RegisterEditor({ name, region, databases, shown, refresh }: RegisterProps): JSX.Element {
@@ -75,7 +75,7 @@ export function RegisterEditor({ name, region, databases, shown, refresh }: Regi
       else
         setEdit({ ...edit, problem: outcome === 'notApplied' || outcome === 'undecided' ? outcomeTexts[outcome] : '' });
     } catch (error) {
-      // What stands there now need not be text, which a refused swap tells by an error.
+      // A refused swap throws if the current value is not text.
       setEdit({ ...edit, problem: whyOf(error) });
     }
     refresh();

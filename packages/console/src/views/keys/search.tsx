@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { listKeys, searchKeys } from '../../io/keys.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { Shown } from '../../parts/shown.tsx';
-import { countText, numberText } from '../../parts/text.ts';
+import { countText, numberText } from '../../model/text.ts';
 
 interface SearchProps {
   readonly database: () => Promise<Client>;
@@ -23,10 +23,10 @@ interface Found {
 
 const foundMax = 200;
 const startsMax = 50;
-/** So that not each letter begins a search. */
+/** Debounces typing. */
 const restMs = 150;
 
-/** Keys that begin with a text, at once; and those that contain it, found by reading all keys. */
+/** Finds keys by prefix immediately, and by substring through a scan of all keys. */
 export function Search({ database, open, children }: SearchProps): JSX.Element {
   const [text, setText] = useState('');
   const [found, setFound] = useState<Found | null>(null);

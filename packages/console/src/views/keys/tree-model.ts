@@ -4,13 +4,13 @@ import { Store } from '../../io/store.ts';
 import { type Child, childrenOf } from '../../model/folders.ts';
 import { whyOf } from '../../parts/asked.ts';
 
-/** Of each folder so many at first, and with each "more". */
+/** The number of children loaded at first, and with each "more". */
 const childrenAtOnce = 50;
 
 /** What is known of a folder's children. */
 export interface Folder {
   readonly children: readonly Child[];
-  /** Behind which there are more; null: these are all. */
+  /** The key after which the next page starts, or null if there is none. */
   readonly next: string | null;
   readonly problem: string | null;
 }
@@ -36,13 +36,13 @@ export class TreeModel {
     if (folder !== undefined) await this.#extend(path, folder);
   }
 
-  /** For somebody who comes back: the root as it was, and then as it is. */
+  /** Collapses the tree to its root, and reloads the root. */
   async restart(): Promise<void> {
     this.folders.set(new Map([...this.folders.value].filter(([path]) => path === '')));
     await this.reload();
   }
 
-  /** All that is open, from its beginning. */
+  /** Reloads the first page of every open prefix. */
   async reload(): Promise<void> {
     for (const path of this.folders.value.keys()) await this.#extend(path, { children: [], next: null, problem: null });
   }

@@ -3,9 +3,9 @@ import { contentOf } from '../../model/value.ts';
 import { viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { ContentOf } from '../../parts/content.tsx';
-import { numberText } from '../../parts/text.ts';
+import { numberText } from '../../model/text.ts';
 import type { OpenKey } from './open-key.ts';
-import { CounterEditor, FlagEditor, MultiEditor, SetEditor } from './merging.tsx';
+import { BoundedCounterEditor, CounterEditor, FlagEditor, MultiEditor, SetEditor } from './merging.tsx';
 import { RegisterEditor } from './register.tsx';
 
 /** The value by its type, with what can be done to it. */
@@ -17,7 +17,11 @@ export function Value(open: OpenKey): JSX.Element {
     case 'register':
       return <RegisterEditor {...open} shown={view.value} />;
     case 'counter':
-      return <CounterEditor {...open} total={view.total} />;
+      return view.actual?.type === 'boundedCounter' ? (
+        <BoundedCounterEditor {...open} total={view.total} shares={view.actual.regions} />
+      ) : (
+        <CounterEditor {...open} total={view.total} />
+      );
     case 'set':
       return <SetEditor {...open} elements={view.elements} />;
     case 'flag':

@@ -15,7 +15,7 @@ interface WhereaboutsProps {
   readonly cluster: Cluster;
   readonly databases: Databases;
   readonly title?: string;
-  /** Writes of this page that were answered: each is looked at without delay. */
+  /** The number of writes that this page has completed. Each one triggers a new read. */
   readonly writes?: number;
 }
 
@@ -43,7 +43,11 @@ export function Whereabouts({
   const regions = regionNames(cluster).toSorted((a, b) => Number(b === region) - Number(a === region));
   const nodes = cluster.nodes.filter((node) => node.region === region && answers(node));
   const committed = async (where: string): Promise<Sight> =>
-    look({ where, what: 'committed' }, async () => readKey(await databases.ofRegion(where), name, true));
+    look({ where, what: 'committed' }, async () => {
+      // Connecting to a dead region would delay the whole table until the connection times out.
+      if (!cluster.nodes.some((node) => node.region === where && answers(node))) throw new Error('unreachable');
+      return readKey(await databases.ofRegion(where), name, true);
+    });
   const asked = useAsked(
     async () => {
       const [own = region, ...others] = regions;

@@ -1,14 +1,13 @@
 import type { JSX } from 'preact';
-import { answers } from '../../model/cluster.ts';
 import { around, between, type Point } from '../../model/chart.ts';
-import { ledBy, type LinkView, type RegionView } from '../../model/map.ts';
-import { numberText, secondsText } from '../../parts/text.ts';
+import { isBroken, ledBy, type LinkView, type NodeView, type RegionView } from '../../model/map.ts';
+import { numberText } from '../../model/text.ts';
 import { useWidth } from '../../parts/width.ts';
 
 const islandRadius = 44;
-const heightOf = (width: number, count: number): number => (count < 3 ? 150 : width < 560 ? 290 : 310);
+const heightOf = (width: number, count: number): number => (count < 3 ? 150 : width < 480 ? 290 : 270);
 
-/** The cluster as a sea chart: regions are islands with their nodes, links the ways between them. The tables say the same in words. */
+/** Draws each region as a circle with its nodes, and each link as a line. The tables contain the same information. */
 export function Chart({
   regions,
   links,
@@ -19,8 +18,8 @@ export function Chart({
   const [frame, width] = useWidth<HTMLDivElement>(640);
   const height = heightOf(width, regions.length);
   const places = around(regions.length, {
-    middle: { x: width / 2, y: height / 2 - 8 },
-    rx: Math.min(290, width / 2 - islandRadius - 14),
+    middle: { x: width / 2, y: height / 2 - 2 },
+    rx: Math.min(190, width / 2 - islandRadius - 14),
     ry: height / 2 - islandRadius - 26,
   });
   const placeOf = (name: string): Point =>
@@ -47,7 +46,12 @@ export function Chart({
             );
           })}
         {regions.map((region) => (
-          <Island key={region.name} region={region} at={placeOf(region.name)} />
+          <Island
+            key={region.name}
+            region={region}
+            at={placeOf(region.name)}
+            isOnTop={regions.length > 2 && region === regions[0]}
+          />
         ))}
       </svg>
     </div>
@@ -62,19 +66,9 @@ interface WayProps {
 
 function Way({ link, back, ends: [a, b] }: WayProps): JSX.Element {
   const [from, to] = between(a, b, islandRadius + 6);
-  const worst = [link, back].find(({ state }) => state !== 'up') ?? link;
-  const operations = link.operations + back.operations;
-  const seconds = Math.max(link.seconds, back.seconds);
-  const text =
-    worst.state === 'up'
-      ? operations === 0
-        ? 'in sync'
-        : `${numberText(operations)}, ${secondsText(seconds)}`
-      : worst.state === 'unknown'
-        ? '?'
-        : worst.state === 'cut'
-          ? 'partitioned'
-          : worst.state;
+  const both = [link, back];
+  const worst = both.find(isBroken) ?? both.find(({ state }) => state !== 'up') ?? link;
+  const text = worst.state === 'up' ? backlogText(both) : worst.state === 'cut' ? 'partitioned' : worst.state;
   return (
     <g class={`way ${worst.state}`}>
       <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
@@ -85,22 +79,42 @@ function Way({ link, back, ends: [a, b] }: WayProps): JSX.Element {
   );
 }
 
-function Island({ region, at }: { readonly region: RegionView; readonly at: Point }): JSX.Element {
+function backlogText(links: readonly LinkView[]): string {
+  if (links.some(({ unconfirmed }) => unconfirmed === null)) return 'up';
+  const writes = links.reduce((sum, { unconfirmed }) => sum + (unconfirmed ?? 0), 0);
+  return writes === 0 ? 'in sync' : `${numberText(writes)} unconfirmed`;
+}
+
+const nodeTitles = { leads: 'leader', follows: 'follower', down: 'down', unknown: 'unknown' } as const;
+
+function kindOf(node: NodeView, region: RegionView): keyof typeof nodeTitles {
+  if (node.presence === 'up') return ledBy(region, node.name) > 0 ? 'leads' : 'follows';
+  return node.presence === 'down' ? 'down' : 'unknown';
+}
+
+interface IslandProps {
+  readonly region: RegionView;
+  readonly at: Point;
+  /** The name goes above the circle, away from the links. */
+  readonly isOnTop: boolean;
+}
+
+function Island({ region, at, isOnTop }: IslandProps): JSX.Element {
   const dots = around(region.nodes.length, { middle: at, rx: 23, ry: region.nodes.length === 3 ? 18 : 23 });
   return (
-    <g class="island">
+    <g class={`island ${region.state}`}>
       <circle cx={at.x} cy={at.y} r={islandRadius} />
       {region.nodes.map((node, i) => {
-        const leads = ledBy(region, node.name) > 0;
+        const kind = kindOf(node, region);
         const { x, y } = dots[i] ?? at;
         return (
-          <g key={node.name} class={`node ${answers(node) ? (leads ? 'leads' : 'follows') : 'silent'}`}>
-            <title>{`${node.name}: ${answers(node) ? (leads ? 'leader' : 'follower') : 'unreachable'}`}</title>
-            <circle cx={x} cy={y} r={leads ? 11 : 8} />
+          <g key={node.name} class={`node ${kind}`}>
+            <title>{`${node.name}: ${nodeTitles[kind]}`}</title>
+            <circle cx={x} cy={y} r={kind === 'leads' ? 11 : 8} />
           </g>
         );
       })}
-      <text x={at.x} y={at.y + islandRadius + 17}>
+      <text x={at.x} y={isOnTop ? at.y - islandRadius - 7 : at.y + islandRadius + 17}>
         {region.name}
       </text>
     </g>

@@ -1,21 +1,39 @@
 import type { JSX } from 'preact';
-import { answers, type NodeFact } from '../../model/cluster.ts';
-import { ledBy, type PartitionView, type RegionView } from '../../model/map.ts';
-import { State } from '../../parts/state.tsx';
+import { linkTo } from '../../io/route.ts';
+import { answers } from '../../model/cluster.ts';
+import { ledBy, type NodeView, type PartitionView, type RegionView } from '../../model/map.ts';
+import type { VotingRegions } from '../../model/status.ts';
+import { NodeState } from '../../parts/node-state.tsx';
+import { State, type Tone } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { countText, durationText, numberText } from '../../parts/text.ts';
+import { countText, durationText, numberText } from '../../model/text.ts';
 
-/** More are behind a button, so that a region of a thousand partitions is one line, too. */
+/** A longer list of partitions starts collapsed. */
 const partitionsOpenMax = 4;
 
-export function Region({ region }: { readonly region: RegionView }): JSX.Element {
+const states: Readonly<Record<RegionView['state'], readonly [Tone, string]>> = {
+  up: ['well', 'available'],
+  leaderless: ['wrong', 'no leader'],
+  down: ['wrong', 'down'],
+  hidden: ['quiet', 'unknown'],
+  connecting: ['quiet', 'connecting'],
+};
+
+/** `voting` is null if the voting regions are unknown or do not matter. */
+export function Region({
+  region,
+  voting,
+}: {
+  readonly region: RegionView;
+  readonly voting: VotingRegions | null;
+}): JSX.Element {
   const { name, nodes, partitions } = region;
-  const led = partitions.filter(({ leader }) => leader !== null).length;
-  const columns: Column<NodeFact>[] = [
-    { heading: 'Node', cell: (node) => node.name },
-    { heading: 'State', cell: nodeState },
+  const [tone, word] = states[region.state];
+  const columns: Column<NodeView>[] = [
+    { heading: 'Node', cell: (node) => <a href={linkTo('nodes', node.id)}>{node.name}</a> },
+    { heading: 'State', cell: (node) => <NodeState node={node} /> },
     {
-      heading: 'Leader of',
+      heading: 'Leads',
       cell: (node) => (answers(node) ? numberText(ledBy(region, node.name)) : '–'),
       isNumber: true,
     },
@@ -34,32 +52,33 @@ export function Region({ region }: { readonly region: RegionView }): JSX.Element
     <section class="card" aria-labelledby={`region-${name}`}>
       <h2 id={`region-${name}`}>{name}</h2>
       <p>
-        <State tone={partitions.length > 0 && led === partitions.length ? 'well' : 'wrong'}>
-          {partitions.length > 0 && led === partitions.length ? 'healthy' : 'no leader'}
-        </State>{' '}
-        {nodes.filter(answers).length} of {countText(nodes.length, 'node')} reachable,{' '}
-        {countText(partitions.length, 'partition')}
+        <State tone={tone}>{word}</State>{' '}
+        {!region.isSynchronized && (
+          <>
+            <State tone="wrong">not synchronized</State>{' '}
+          </>
+        )}
+        {voting !== null && <VoterState name={name} voting={voting} />}
       </p>
       <Table caption={`Nodes of ${name}`} columns={columns} rows={nodes} keyOf={(node) => node.name} />
-      <details open={partitions.length <= partitionsOpenMax}>
-        <summary>Partitions</summary>
-        {partitions.length === 0 ? (
-          <p>No node of {name} reports any partitions.</p>
-        ) : (
+      {partitions.length > 0 && (
+        <details open={partitions.length <= partitionsOpenMax}>
+          <summary>{countText(partitions.length, 'partition')}</summary>
           <Partitions region={name} partitions={partitions} />
-        )}
-      </details>
+        </details>
+      )}
     </section>
   );
 }
 
-function nodeState(node: NodeFact): JSX.Element {
-  const { status, silentSinceMs } = node;
-  if (silentSinceMs !== null) return <State tone="wrong">unreachable</State>;
-  if (status === null) return <State tone="quiet">connecting</State>;
-  if (status.stopping) return <State tone="soon">stopping</State>;
-  if (typeof status.notReady === 'string') return <State tone="soon">not ready</State>;
-  return status.storageFull ? <State tone="wrong">disk full</State> : <State tone="well">healthy</State>;
+function VoterState({ name, voting }: { readonly name: string; readonly voting: VotingRegions }): JSX.Element {
+  const voter = voting.voters.find(({ region }) => region === name);
+  if (voter === undefined) return <State tone="soon">not voting</State>;
+  return voter.counts ? (
+    <State tone="quiet">voting region</State>
+  ) : (
+    <State tone="soon">voting region, catching up</State>
+  );
 }
 
 function Partitions({

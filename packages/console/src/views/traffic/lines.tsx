@@ -6,7 +6,7 @@ import { type ChartData, latestOf, type Series } from '../../model/traffic.ts';
 interface LinesProps {
   readonly title: string;
   readonly unit: string;
-  /** Said in place of a chart without lines. */
+  /** The text that replaces a chart without series. */
   readonly none: string;
   readonly data: ChartData;
 }
@@ -19,7 +19,7 @@ const colourCount = 8;
 const number = new Intl.NumberFormat(undefined, { maximumSignificantDigits: 3 });
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' });
 
-/** A chart over time. The table below it names its lines and says what they come to, for those who do not see it, too. */
+/** A time-series chart. The table below it is the legend, and the alternative for screen readers. */
 export function Lines({ title, unit, none, data }: LinesProps): JSX.Element {
   const id = useId();
   const frame = useRef<HTMLDivElement>(null);
@@ -47,7 +47,7 @@ export function Lines({ title, unit, none, data }: LinesProps): JSX.Element {
       dark.removeEventListener('change', redraw);
       plot.current = null;
       made.destroy();
-      // Else the picture stays in memory until the next collection of garbage.
+      // Otherwise, the bitmap stays in memory until the next garbage collection.
       made.ctx.canvas.width = 0;
     };
   }, [labels]);
@@ -78,7 +78,7 @@ export function Lines({ title, unit, none, data }: LinesProps): JSX.Element {
                   <span class={`swatch colour-${i % colourCount}`} /> {line.label}
                 </th>
                 <td>{latest(line)}</td>
-                <td>{number.format(Math.max(0, ...line.values.map((value) => value ?? 0)))}</td>
+                <td>{highest(line)}</td>
               </tr>
             ))}
           </tbody>
@@ -88,10 +88,10 @@ export function Lines({ title, unit, none, data }: LinesProps): JSX.Element {
   );
 }
 
-/** Colours of the style sheet as a canvas understands them. */
+/** Resolves CSS variables to colours that a canvas accepts. */
 class Colours {
   readonly #element: HTMLElement;
-  /** Each question has the browser work out the styles of the whole page. */
+  /** Colours are cached, because each lookup recomputes the styles of the whole page. */
   readonly #known = new Map<string, string>();
 
   constructor(element: HTMLElement) {
@@ -107,7 +107,7 @@ class Colours {
     return color;
   }
 
-  /** For when the page turns dark, or light. */
+  /** Clears the cache when the colour scheme changes. */
   forget(): void {
     this.#known.clear();
   }
@@ -115,11 +115,19 @@ class Colours {
 
 function latest(line: Series): string {
   const value = latestOf(line);
-  return value === null ? '–' : number.format(value);
+  return value === null ? 'unknown' : number.format(value);
+}
+
+function highest({ values }: Series): string {
+  const known = values.filter((value) => value !== null);
+  return known.length === 0 ? 'unknown' : number.format(Math.max(...known));
 }
 
 function toPlot({ times, series }: ChartData): uPlot.AlignedData {
-  return [[...times], ...series.map(({ values }) => [...values])];
+  // Timer drift can leave a single step without a sample, which uPlot bridges if it is undefined. Longer gaps must stay visible.
+  const bridged = ({ values }: Series): (number | null | undefined)[] =>
+    values.map((value, i) => (value === null && values[i - 1] != null && values[i + 1] != null ? undefined : value));
+  return [[...times], ...series.map(bridged)];
 }
 
 function optionsOf({ series }: ChartData, size: Size, colours: Colours): uPlot.Options {
@@ -148,7 +156,8 @@ function optionsOf({ series }: ChartData, size: Size, colours: Colours): uPlot.O
         label,
         stroke: () => colours.of(`--colour-${i % colourCount}`),
         width: 2,
-        spanGaps: true,
+        // A value between two gaps has no line.
+        points: { show: true, size: 2, width: 0, fill: () => colours.of(`--colour-${i % colourCount}`) },
       })),
     ],
   };

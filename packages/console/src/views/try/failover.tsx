@@ -1,32 +1,34 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { answers } from '../../model/cluster.ts';
+import { regionsOf, toleratedFailures } from '../../model/map.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
-import { secondsText } from '../../parts/text.ts';
+import { listText, secondsText } from '../../model/text.ts';
 import type { DemonstrationProps } from './props.ts';
 
 const key = 'console/failover';
 
 interface FailoverProps extends DemonstrationProps {
   readonly region: string;
-  /** null: nobody leads it at the moment. */
+  /** Null during an election. */
   readonly leader: string | null;
 }
 
-/** Kills the leader, and writes at once: the answer comes from the next one. */
+/** Kills the leader and writes immediately, so the next leader acknowledges the write. */
 export function Failover({ cluster, databases, chaos, region, leader }: FailoverProps): JSX.Element | null {
   const supervisor = useAsked(() => chaos.hasSupervisor(), [chaos]);
   const [said, setSaid] = useState('');
   const [started, setStarted] = useState<string | null>(null);
   const nodes = cluster.nodes.filter((node) => node.region === region);
   const dead = nodes.filter((node) => !answers(node));
-  const isLastMajority = (nodes.length - dead.length - 1) * 2 <= nodes.length;
+  const view = regionsOf(cluster).find(({ name }) => name === region);
+  const isLastMajority = view === undefined || (toleratedFailures(view) ?? 0) === 0;
 
   const kill = async (name: string): Promise<void> => {
     setStarted(null);
     try {
       const db = await databases.ofRegion(region);
-      // So that the client is connected, and no connection is timed.
+      // This write opens the connection, so that the measurement excludes connecting.
       await db.set(key, 'before');
       await chaos.process('kill', name);
       const startedMs = performance.now();
@@ -48,7 +50,7 @@ export function Failover({ cluster, databases, chaos, region, leader }: Failover
       setSaid(whyOf(error));
     }
   };
-  // Its process is there; it is back when it answers.
+  // A restarted node counts as back only once it responds.
   const isBack = nodes.some((node) => node.name === started && answers(node));
   if (supervisor.state !== 'here' || !supervisor.value) return null;
   return (
@@ -73,7 +75,7 @@ export function Failover({ cluster, databases, chaos, region, leader }: Failover
         <p class="hint">
           {nodes.length === 1
             ? `${region} has only one node, so no other node can take over.`
-            : `Killing ${leader ?? 'the leader'} would leave the region without a quorum. Start ${dead.map(({ name }) => name).join(' and ')} first.`}
+            : `Killing ${leader ?? 'the leader'} would leave the region without a quorum.${dead.length === 0 ? '' : ` Start ${listText(dead.map(({ name }) => name))} first.`}`}
         </p>
       )}
       {said !== '' && (

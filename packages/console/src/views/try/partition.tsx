@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import { whyOf } from '../../parts/asked.ts';
 import { State, type Tone } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { secondsText } from '../../parts/text.ts';
-import { History } from '../keys/history.tsx';
+import { secondsText } from '../../model/text.ts';
+import { DiscardedWrites } from '../keys/discarded.tsx';
 import { Whereabouts } from '../keys/whereabouts.tsx';
 import type { DemonstrationProps } from './props.ts';
 import { isCut, isCutOff, nameOf, type Side, sidesOf, targetsOf } from './sides.ts';
@@ -13,7 +13,7 @@ const keys = { consistent: 'console/partition/consistent', local: 'console/parti
 type Kind = keyof typeof keys;
 const callNames: Readonly<Record<Kind, string>> = { consistent: 'consistent set', local: 'quorum-less set' };
 
-/** So long a call may wait here; programs may wait for ever. */
+/** The demonstration limits each call, although an application can wait indefinitely. */
 const timeoutMs = 2_000;
 
 /** One call on one side, and what became of it. */
@@ -21,7 +21,7 @@ interface Call {
   readonly side: string;
   readonly kind: Kind;
   readonly value: string;
-  /** null: it waits. */
+  /** Null while the call is in progress. */
   readonly end: { readonly tone: Tone; readonly text: string; readonly tookMs: number } | null;
 }
 
@@ -30,7 +30,7 @@ export function Partition({ cluster, databases, chaos }: DemonstrationProps): JS
   const targets = targetsOf(cluster);
   const [chosen, setChosen] = useState('');
   const wanted = targets.find((each) => nameOf(each) === chosen) ?? targets[0];
-  // Somebody may have cut another one off, or loaded the page again since.
+  // The partition may have been made elsewhere, or before the page was reloaded.
   const cutOff = [wanted, ...targets].find((each) => each !== undefined && isCutOff(each, cluster));
   const target = cutOff ?? wanted;
   const [calls, setCalls] = useState<readonly Call[]>([]);
@@ -152,7 +152,7 @@ export function Partition({ cluster, databases, chaos }: DemonstrationProps): JS
             />
           ))}
           {(['consistent', 'local'] as const).map((kind) => (
-            <History
+            <DiscardedWrites
               key={kind}
               name={keys[kind]}
               region={side.region}
@@ -166,7 +166,7 @@ export function Partition({ cluster, databases, chaos }: DemonstrationProps): JS
   );
 }
 
-/** How it stands, and what there is to do next. */
+/** Describes the current state and the next step. */
 function sayOf({
   cut,
   isWritten,
@@ -187,7 +187,7 @@ function sayOf({
 
 type End = NonNullable<Call['end']>;
 
-/** Tells what became of the call, and once more if that shows only when there is a majority again. */
+/** Reports the call's outcome, and reports again when an undecided outcome is resolved. */
 async function make(
   { side, kind, value }: { readonly side: Side; readonly kind: Kind; readonly value: string },
   tell: (end: End) => void,

@@ -1,11 +1,11 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { answers, type NodeFact } from '../../model/cluster.ts';
+import { answers, guideOf, type NodeFact } from '../../model/cluster.ts';
 import { regionsOf } from '../../model/map.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { State } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { secondsText } from '../../parts/text.ts';
+import { secondsText } from '../../model/text.ts';
 import { Arrivals } from './arrivals.ts';
 import { Failover } from './failover.tsx';
 import type { DemonstrationProps } from './props.ts';
@@ -16,7 +16,7 @@ const key = 'console/replication';
 interface Run {
   readonly value: string;
   readonly startedMs: number;
-  /** When the answer came: a majority of the region holds it. */
+  /** The time until a majority of the region acknowledged the write. */
   readonly committedMs: number | null;
   readonly problem: string | null;
   readonly shown: Readonly<Record<string, number>>;
@@ -26,7 +26,7 @@ interface Run {
 export function Replication(props: DemonstrationProps): JSX.Element {
   const { cluster, databases } = props;
   const regions = regionsOf(cluster);
-  const [region = regions[0]?.name ?? '', setRegion] = useState<string>();
+  const [region = guideOf(cluster)?.region ?? '', setRegion] = useState<string>();
   const [run, setRun] = useState<Run | null>(null);
   const count = useRef(0);
   const arrivals = useMemo(

@@ -1,9 +1,10 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Processes } from '../../io/chaos.ts';
+import { guideOf } from '../../model/cluster.ts';
 import { regionsOf, type RegionView } from '../../model/map.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
-import { numberText } from '../../parts/text.ts';
+import { numberText } from '../../model/text.ts';
 import type { DemonstrationProps } from './props.ts';
 import { Members } from './scaling/members.ts';
 import { Shares } from './scaling/shares.tsx';
@@ -22,7 +23,7 @@ export function Scaling(props: DemonstrationProps): JSX.Element {
   const { cluster, databases, chaos } = props;
   const regions = regionsOf(cluster);
   const [chosen, setChosen] = useState('');
-  const region = regions.find(({ name }) => name === chosen) ?? regions[0];
+  const region = regions.find(({ name }) => name === (chosen || guideOf(cluster)?.region));
   const processes = useAsked(() => chaos.processes(), [chaos], { everyMs });
   if (region === undefined || processes.state === 'waiting') return <p class="hint">Loading nodes…</p>;
   if (processes.state === 'failed')

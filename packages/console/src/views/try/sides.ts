@@ -7,7 +7,7 @@ export type Target =
   | { readonly kind: 'region'; readonly name: string }
   | { readonly kind: 'node'; readonly node: NodeFact };
 
-/** One side of a cut, and who speaks for it. */
+/** One side of a partition, and the client that calls it. */
 export interface Side {
   readonly name: string;
   readonly region: string;
@@ -44,14 +44,14 @@ export function sidesOf(target: Target, cluster: Cluster, databases: Databases):
   }));
 }
 
-/** Somebody refuses somebody by order. */
+/** True if any injected partition is in effect. */
 export function isCut(cluster: Cluster): boolean {
   return cluster.nodes.some(
     (node) => answers(node) && (node.status?.cut.length ?? 0) + (node.status?.cutRegions.length ?? 0) > 0,
   );
 }
 
-/** Whether it is this one that the orders have cut off from all others. */
+/** True if fault injection has isolated this target from all others. */
 export function isCutOff(target: Target, cluster: Cluster): boolean {
   if (target.kind === 'node') {
     const others = cluster.nodes.filter(

@@ -39,7 +39,7 @@ export interface BoundedCounterOperation {
   readonly account: Account;
   /** null: now. */
   readonly usedAt: Stamp | null;
-  /** The account as it was before, and those of regions that are gone. */
+  /** The account as it was before, and those of regions that are gone for good. */
   readonly observed: readonly Dot[];
 }
 
@@ -153,6 +153,7 @@ function sides(state: BoundedCounterState | null, { dot, home }: Writer): Sides 
   const own = living.findLast((entry) => entry.dot.replica === dot.replica);
   const foreign = living.filter((entry) => entry.dot.replica !== dot.replica);
   const others = foreign.filter((entry) => !here.isGone(entry.dot.replica));
+  const kept = foreign.filter((entry) => others.includes(entry) || here.mayReturn?.(entry.dot.replica) === true);
   const all = state === null ? [] : sortedEntries(state.writes);
   const accountsIn = (entries: readonly DotEntry<Written>[]): Account[] =>
     entries.map(({ payload }) => payload.account);
@@ -162,11 +163,11 @@ function sides(state: BoundedCounterState | null, { dot, home }: Writer): Sides 
     others: accountsIn(others),
     gone: accountsIn(foreign.filter((entry) => !others.includes(entry))),
     usedAt: living.map(({ payload }) => payload.usedAt).reduce(stampMax, stampZero),
-    observed: all.filter((entry) => !others.includes(entry)).map((entry) => entry.dot),
+    observed: all.filter((entry) => !kept.includes(entry)).map((entry) => entry.dot),
   };
 }
 
-/** null: the account stays as it is. A region that is gone takes its rights with it. */
+/** null: the account stays as it is. A region that is gone for good takes its rights with it. */
 function prepare(
   state: BoundedCounterState | null,
   request: BoundedCounterRequest,

@@ -77,7 +77,7 @@ it('I11: a region that returns does not bring back what a listed region had dele
   bringsWhatWasDeleted([set('k', '5')], '5', get('k'));
 });
 
-// The delete names the increments as a sum, and the dots that it is made of are not known (state/taken-away.ts).
+// The delete names the increments as a sum, and the dots that it is made of are not known (state/values/taken-away.ts).
 it.each([1, 2])(
   'I11: a region that returns does not bring back a counter whose delete came without its %i increments',
   (count) => {

@@ -1,7 +1,8 @@
-import { regionId } from '@skerry/base';
+import { regionId, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Answer, KeyAnswer, Operation } from '@skerry/api';
 import { features } from '../../state/features.ts';
+import { del, evict, healed } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 
 const key = 'tickets';
@@ -115,7 +116,7 @@ it('is first written after a restart while another region is down', () => {
   expect(shop.world.ask('r1', change('add', 1))).toMatchObject({ outcome: 'applied' });
 });
 
-it('a region that is evicted takes its share with it', () => {
+it('nobody else sells the share of an evicted region, and it is there again when the region returns', () => {
   const shop = new Shop({ nodes: [1, 1, 1] });
   shop.ask('r1', change('add', 30));
   shop.world.until(() => shop.left('r3').here >= 3, 5_000, 'a share of r3');
@@ -127,5 +128,42 @@ it('a region that is evicted takes its share with it', () => {
   shop.world.run(1_000);
   const sold = shop.sell('r1', 40);
   shop.world.run(1_000);
-  expect(sold + shop.sell('r1', 40) + shop.left('r1').total).toBe(30 - lost);
+  const soldByOthers = sold + shop.sell('r1', 40) + shop.sell('r2', 40);
+  expect(soldByOthers).toBe(30 - lost);
+  healed(shop.world);
+  for (const region of shop.world.regions) expect(shop.left(region).total).toBe(lost);
+  expect(shop.world.regions.reduce((sum, region) => sum + shop.sell(region, 10), 0)).toBe(lost);
+});
+
+it.each([1, 2])('no unit vanishes or doubles while regions are cut, evicted and return (seed %i)', (seed) => {
+  const shop = new Shop({ nodes: [1, 1, 1], seed });
+  const { world } = shop;
+  const random = new SeededRandom(seed);
+  const pick = (): string => world.regions[random.uint32() % 3]!;
+  let stock = 0;
+  for (let step = 0; step < 60; step++) {
+    const [region, other, kind] = [pick(), pick(), random.uint32() % 10];
+    if (kind < 2 && shop.ask(region, change('add', 12)).outcome === 'applied') stock += 12;
+    else if (kind < 6) stock -= shop.sell(region, 3);
+    else if (kind === 9) world.heal();
+    else if (region !== other) {
+      world.cut(region, other);
+      if (kind > 6) evict(world, region, other);
+    }
+    world.run(random.uint32() % 400);
+  }
+  healed(world);
+  expect(world.regions.map((region) => shop.left(region).total)).toEqual([stock, stock, stock]);
+});
+
+it('a counter that was deleted while a region was evicted stays deleted when it returns', () => {
+  const shop = new Shop({ nodes: [1, 1] });
+  shop.ask('r1', change('add', 20));
+  shop.world.until(() => shop.left('r2').here >= 5 && shop.world.isConverged());
+  shop.world.cut('r1', 'r2');
+  evict(shop.world, 'r1', 'r2');
+  shop.sell('r1', 1);
+  shop.ask('r1', del(key));
+  healed(shop.world);
+  expect([shop.left('r1').total, shop.left('r2').total]).toEqual([0, 0]);
 });

@@ -1,8 +1,8 @@
-import { ByteWriter, replicaId, utf8Encode } from '@skerry/base';
+import { ByteWriter, regionId, replicaId, utf8Encode } from '@skerry/base';
 import { applyOperation, CausalContext, defaultLimits, encodeValue, prepareOperation } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Operation, TxnOperation } from '@skerry/api';
-import { evict } from '../../testing/evictions.ts';
+import { evict, healed } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';
 
@@ -176,4 +176,53 @@ describe('a region that is only silent', () => {
     world.until(() => world.isConverged(), 30_000, 'convergence');
     expect(see(world, 'r2', 'late')).toBe('r1');
   });
+});
+
+describe('the end of a lease in a region that was cut off', () => {
+  const revoke: Operation = { kind: 'leaseRevoke', lease: 'l', key: 'lock' };
+
+  it.each([
+    ['expiry', 0, false],
+    ['revocation', 0, true],
+    ['expiry with many keys', 300, false],
+    ['revocation with many keys', 300, true],
+  ])('by %s leaves the locks that were taken elsewhere after the eviction', (_, more, isRevoked) => {
+    const world = started({ nodes: [1, 1] });
+    const keys = ['lock', ...Array.from({ length: more }, (_, i) => `more/${i}`)];
+    const retaken = keys.filter((_, i) => i % 50 === 0);
+    grant(world, isRevoked ? 60_000 : 4_000);
+    for (const key of [...keys, 'own']) world.call('r1', onLease(set(key, 'r1')));
+    world.until(() => see(world, 'r2', 'own') === 'r1');
+    world.cut('r1', 'r2');
+    evict(world, 'r2', 'r1');
+    world.until(() => see(world, 'r2', 'own') === null);
+    for (const key of retaken) world.ask('r2', swap(key, 'r2', null));
+    expect(see(world, 'r1', 'lock')).toBe('r1');
+    if (isRevoked) expect(world.ask('r1', revoke)).toMatchObject({ outcome: 'applied' });
+    world.until(() => see(world, 'r1', 'lock') === null && see(world, 'r1', 'own') === null);
+    healed(world);
+    for (const region of world.regions) for (const key of retaken) expect(see(world, region, key)).toBe('r2');
+  });
+
+  it('is not brought about by a revocation that was fenced', () => {
+    const world = started({ nodes: [1, 1] });
+    grant(world);
+    world.ask('r1', onLease(set('lock', 'r1')));
+    const [partition] = world.world('r1').replica('n1').partitionsForTests;
+    const id = { client: world.world('r1').clientOf('late'), sequence: 1, answeredBelow: 1 };
+    partition!.proposals.proposeOwn({ kind: 'fence', id });
+    partition!.proposals.proposeOwn({ kind: 'leaseRevoke', id, lease: 'l' });
+    world.run(200);
+    expect(see(world, 'r1', 'lock')).toBe('r1');
+  });
+});
+
+it('the keys that an eviction would delete can be listed beforehand', () => {
+  const world = started({ nodes: [1, 1, 1] });
+  grant(world);
+  world.ask('r1', onLease(set('lock', 'r1')));
+  world.ask('r1', set('plain', 'r1'));
+  world.until(() => world.isConverged());
+  const leased = (region: string): string[] => [...world.world('r2').replica('n1').leasedKeys(regionId(region))].flat();
+  expect([leased('r1'), leased('r3')]).toEqual([['lock'], []]);
 });

@@ -278,7 +278,7 @@ describe('regions on the legacy merge rule', () => {
     world.run(1_000);
     healed(world);
     const r1 = world.world('r1');
-    expect(r1.replica(r1.leader()!).partitionsForTests[0]!.links.exchange.doneCount).toBeGreaterThan(0);
+    expect(r1.replica(r1.leader()!).partitionsForTests[0]!.linkCounters.exchanges).toBeGreaterThan(0);
     expect(world.regions.map((region) => goesByNames(header(world, region)))).toEqual([false, false]);
   });
 

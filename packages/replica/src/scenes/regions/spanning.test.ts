@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { regionId, utf8Encode } from '@skerry/base';
 import type { Operation } from '@skerry/api';
 import { abroadFeature, features } from '../../state/features.ts';
+import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { k0, k1, k2, partitionCount, put, read, txn, valuesOf } from '../../testing/spanning.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
@@ -187,5 +188,74 @@ describe('where there are other regions, a transaction over several partitions',
       world.until(() => isSettled(world) && world.isConverged(), 60_000);
       for (const region of world.regions) expect(valuesOf(world.ask(region, read(k0, k1)))).toEqual(['x', 'x']);
     }
+  });
+});
+
+describe('a transaction of which a lost region sent only one part', () => {
+  /** r1 wrote `old` and then `new` to both keys. Each other region got the second write of one partition only. */
+  function lost(nodes: readonly number[], missing: Readonly<Record<string, number>>): RegionsWorld {
+    const world = regions({ nodes });
+    world.ask('r1', txn([put(k0, 'old'), put(k1, 'old')]));
+    world.until(() => isSettled(world) && world.isConverged());
+    world.passes = (_, to, { kind }, partition) => kind !== 'entries' || partition !== missing[to];
+    world.ask('r1', txn([put(k0, 'new'), put(k1, 'new')]));
+    world.run(300);
+    for (const other of world.regions.slice(1)) world.cut('r1', other);
+    world.passes = () => true;
+    evict(world, 'r2', 'r1');
+    world.run(1_000);
+    return world;
+  }
+
+  it('stays hidden after the eviction, and appears whole when the region returns', () => {
+    const world = lost([1, 1], { r2: 1 });
+    expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('old', 'old'));
+    world.heal();
+    world.until(() => isSettled(world) && world.isConverged());
+    expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('new', 'new'));
+  });
+
+  it('stays hidden when the key of the missing part is written', () => {
+    const world = lost([1, 1], { r2: 1 });
+    world.ask('r2', txn([put(k1, 'mine'), put(k2, 'mine')]));
+    world.run(1_000);
+    expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('old', 'mine'));
+  });
+
+  it('appears whole if the other regions have all parts between them', () => {
+    const world = lost([1, 1, 1], { r2: 1, r3: 0 });
+    world.run(5_000);
+    for (const region of ['r2', 'r3']) expect(shownIn(world, region, [k0, k1])).toEqual(all('new', 'new'));
+  });
+
+  it('appears whole if another region has applied it, and the missing part comes by anti-entropy', () => {
+    const world = regions({ nodes: [1, 1, 1], limits: { regionLogBytesMax: 4_000 } });
+    world.passes = (_, to, { kind }, partition) =>
+      to !== 'r3' || partition !== 1 || (kind !== 'entries' && kind !== 'trimmed');
+    world.ask('r1', txn([put(k0, 'new'), put(k1, 'new')]));
+    // The log of partition 1 outgrows its limit, so no region keeps the entry of the transaction.
+    for (let count = 0; count < 10; count++) world.ask('r1', set(k1, 'x'.repeat(1_000)));
+    world.ask('r1', set(k1, 'last'));
+    world.run(2_000);
+    for (const other of ['r2', 'r3']) world.cut('r1', other);
+    world.run(4_000);
+    world.passes = () => true;
+    world.run(10_000);
+    expect(shownIn(world, 'r3', [k0, k1])).toEqual(all('new', 'last'));
+  });
+
+  it('goes to the conflict ledger, unseen, once the region has been rebuilt', () => {
+    const world = lost([1, 1], { r2: 1 });
+    world.stopRegion('r1');
+    world.world('r1').wipe('n1');
+    world.startRegion('r1');
+    world.heal();
+    world.until(() => valueOf(world.ask('r1', get(k0))) !== null && valueOf(world.ask('r1', get(k1))) !== null);
+    world.run(5_000);
+    for (const region of world.regions) expect(shownIn(world, region, [k0, k1])).toEqual(all('old', 'old'));
+    world.until(() => isSettled(world) && world.isConverged(), 40_000);
+    for (const region of world.regions) expect(shownIn(world, region, [k0, k1])).toEqual(all('old', 'old'));
+    const ledger = world.ask('r2', { kind: 'conflicts', prefix: '', limit: 10 });
+    expect(ledger).toMatchObject({ entries: [{ key: k0, reason: 'rejected' }] });
   });
 });

@@ -1,7 +1,7 @@
 import { partitionOf, type Operation } from '@skerry/api';
 import { nodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { addElement, del, elements, evict, hasRecord, healed, only, started } from '../../testing/evictions.ts';
+import { addElement, del, elements, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { goes, isSplit, manyKeys } from '../../testing/splits.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';
@@ -38,6 +38,26 @@ it('I11: each half of a split still knows what it had deleted and forgotten', ()
   backUp(world)();
   healed(world);
   expect(world.regions.map((region) => valueOf(world.ask(region, get(goes))))).toEqual([null, null]);
+});
+
+// Found by the simulator: `--voters`, seed 22.
+it('I12: a backup from just after an earlier restore does not continue the log that this restore began', () => {
+  const world = started(2);
+  const r1 = world.world('r1');
+  const { origin } = header(world, 'r1');
+  world.stopRegion('r1');
+  r1.start('n1', { restoredAs: 60 });
+  world.until(() => header(world, 'r1').origin !== origin);
+  // The Raft log has the change of the region log, and the saved state does not yet.
+  const restore = backUp(world);
+  for (let i = 0; i < 3; i++) world.ask('r1', set('before', `${i}`));
+  world.until(() => world.isConverged());
+  const continued = header(world, 'r1').origin;
+  restore();
+  expect(header(world, 'r1').origin).not.toBe(continued);
+  world.ask('r1', set('after', 'v'));
+  healed(world);
+  expect(world.regions.map((region) => valueOf(world.ask(region, get('after'))))).toEqual(['v', 'v']);
 });
 
 it('the holder of a lease of the backup hears that it is over, as its lock is free', () => {

@@ -1,10 +1,10 @@
 import type { Changes } from '../machine.ts';
 import { bool, bytes, context, list, optional, record, region, stamp, text, valuesLayout } from '../record.ts';
-import type { AdoptedState, JoinedValues, MergedValues } from '../region-changes.ts';
-import { positionListLayout } from '../region-log.ts';
-import { outLayout, positionsLayout } from '../region-record.ts';
-import { takenAwayLayout } from '../taken-away.ts';
-import { join, merge } from '../exchanged.ts';
+import type { AdoptedState, JoinedValues, MergedValues } from '../regions/region-changes.ts';
+import { positionListLayout } from '../regions/region-log.ts';
+import { outLayout, positionsLayout } from '../regions/region-record.ts';
+import { takenAwayLayout } from '../values/taken-away.ts';
+import { join, merge } from '../values/exchanged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
 
 /** What comes by exchange of states. */

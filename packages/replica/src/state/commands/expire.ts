@@ -1,5 +1,5 @@
 import { expire } from '../expiry.ts';
-import { deleteKey, type Changes } from '../machine.ts';
+import type { Changes } from '../machine.ts';
 import { retentionLayout, type Retention } from '../retention.ts';
 
 /** Ends what is over by cluster time. It carries the leader's retention settings, so every replica uses the same. */
@@ -12,10 +12,6 @@ export const expiry: Changes<ExpireCommand> = {
   expire: {
     code: 10,
     fields: { retention: retentionLayout },
-    apply(machine, { retention }) {
-      expire(machine, machine.store, retention, (keys) => {
-        for (const key of keys) deleteKey(machine, key);
-      });
-    },
+    apply: (machine, { retention }) => expire(machine, retention),
   },
 };

@@ -1,5 +1,5 @@
 import { commandId, type CommandId } from '../command-id.ts';
-import { orderIn, type LeaseOrder } from '../lease-order.ts';
+import { orderIn, type LeaseOrder } from '../leases/lease-order.ts';
 import { deleteKey, type Machine, type Writes } from '../machine.ts';
 import { count, text } from '../record.ts';
 import type { CommandResult } from '../result.ts';

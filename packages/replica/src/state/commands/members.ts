@@ -1,6 +1,6 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import type { Changes } from '../machine.ts';
-import { memberLayout, type MemberRecord } from '../member-record.ts';
+import { memberLayout, type MemberRecord } from '../cluster/member-record.ts';
 import { node, replica } from '../record.ts';
 
 /** All but `admit` are for partition 0, which has the directory. */

@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import { noteFeature, zonesFeature } from '../features.ts';
 import type { Changes } from '../machine.ts';
-import { rulesLayout, traitsLayout, type MemberTraits, type PlacementRules } from '../placement.ts';
+import { rulesLayout, traitsLayout, type MemberTraits, type PlacementRules } from '../cluster/placement.ts';
 import { count, list, node } from '../record.ts';
 
 /** Of partition 0, which has the table of places. */

@@ -1,6 +1,8 @@
+import type { Dot } from '@skerry/crdt';
 import type { Machine, Changes } from '../machine.ts';
 import { commandId, type CommandId } from '../command-id.ts';
-import { promotionLayout, type Promotion } from '../promotion.ts';
+import { mayDropRepeated, type FirstAttempt } from '../idempotency.ts';
+import { promotionLayout, type Promotion } from '../promotion/promotion.ts';
 
 /** A quorum-less write takes effect. */
 export interface PromoteCommand {
@@ -10,7 +12,12 @@ export interface PromoteCommand {
 }
 
 export const promotions: Changes<PromoteCommand> = {
-  promote: { code: 8, fields: { id: commandId, write: promotionLayout }, apply: promote },
+  promote: {
+    code: 8,
+    fields: { id: commandId, write: promotionLayout },
+    read: (r) => ({ kind: 'promote', id: commandId.read(r), write: promotionLayout.read(r) }),
+    apply: promote,
+  },
 };
 
 /** Each dot takes effect once; the merge rule of the key's type decides. */
@@ -32,15 +39,42 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
     if (fate === 'done') return reject(machine, write, 'FENCED');
     // The client's retry was accepted by two nodes; the other copy was here first, and what became of it became of this one.
     const first = receipts.firstOf(id);
-    if (first !== null) machine.copies.add(op, first.dot, values.read(key)?.value ?? null);
-    if (first === null || !values.replaceFirst(write, first.dot)) values.settle(dot);
+    settleCopy(machine, write, first?.dot ?? null);
     receipts.settle({ dot, receipt: first?.receipt ?? { state: fate, stamp: null, reason: null }, write: null }, key);
     return;
   }
-  const receipt = values.promote({ ...write, op: machine.copies.rename(op) });
+  const { idempotency } = id;
+  const earlier = idempotency === undefined ? null : machine.idempotency.find(idempotency);
+  if (earlier !== null && mayDropRepeated(op))
+    return earlier.fingerprint === idempotency?.fingerprint
+      ? settleRepeated(machine, write, earlier)
+      : reject(machine, write, 'IDEMPOTENCY_KEY_REUSED');
+  const renamed = machine.copies.rename(op);
+  const receipt = values.promote(renamed === op ? write : { ...write, op: renamed });
   receipts.settle({ dot, receipt, write: id }, key);
   sessions.promoted(id.client, session, { sequence: id.sequence, superseded: receipt.state === 'superseded' });
-  outcome.results.push({ id, result: { kind: 'promoted', stamp: receipt.stamp, dot } });
+  const result = { kind: 'promoted', stamp: receipt.stamp, dot } as const;
+  if (idempotency !== undefined && earlier === null) machine.idempotency.add(idempotency, result, dot);
+  outcome.results.push({ id, result });
+}
+
+/** `write` has already taken effect under the dot `first`, which is null if it is not known. */
+function settleCopy({ copies, values }: Machine, write: Promotion, first: Dot | null): void {
+  if (first !== null) copies.add(write.op, first, values.read(write.key)?.value ?? null);
+  if (first === null || !values.replaceFirst(write, first)) values.settle(write.op.dot);
+}
+
+/** An earlier attempt with the same idempotency key has taken effect, so this one reports its outcome. */
+function settleRepeated(machine: Machine, write: Promotion, { dot, result }: FirstAttempt): void {
+  const { receipts } = machine;
+  const { type } = write.op.body;
+  settleCopy(machine, write, dot);
+  const receipt = (result.kind === 'promoted' ? receipts.find(result.dot) : null) ?? {
+    state: type === 'register' || type === 'delete' ? 'promoted' : 'merged',
+    stamp: 'stamp' in result ? result.stamp : null,
+    reason: null,
+  };
+  receipts.settle({ dot: write.op.dot, receipt, write: null }, write.key);
 }
 
 function reject({ values, receipts }: Machine, write: Promotion, reason: string): void {

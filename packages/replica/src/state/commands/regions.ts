@@ -1,7 +1,9 @@
+import type { ReplicaId } from '@skerry/base';
+import { noteFeature, safeEvictionFeature } from '../features.ts';
 import type { Changes } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text } from '../record.ts';
-import type { LogPiece, NextLog, RegionChange, Reports } from '../region-changes.ts';
-import { nodesLayout, reportLayout } from '../region-record.ts';
+import type { LogPiece, NextLog, RegionChange, Reports } from '../regions/region-changes.ts';
+import { nodesLayout, reportLayout } from '../regions/region-record.ts';
 
 export type RegionCommand =
   /** Taken from the position that the state has. */
@@ -9,6 +11,9 @@ export type RegionCommand =
   | ({ readonly kind: 'regionSet' } & RegionChange)
   | ({ readonly kind: 'retain' } & Reports)
   | { readonly kind: 'goByNames' }
+  | { readonly kind: 'safeEviction' }
+  /** The rest of the transactions that are held back from this log will never come. */
+  | { readonly kind: 'discardHeld'; readonly origin: ReplicaId }
   | ({ readonly kind: 'nextLog' } & NextLog);
 
 export const regions: Changes<RegionCommand> = {
@@ -47,6 +52,12 @@ export const regions: Changes<RegionCommand> = {
       all.goByNames();
       outcome.regionsChanged = true;
     },
+  },
+  safeEviction: { code: 70, fields: {}, apply: ({ header }) => noteFeature(safeEvictionFeature, header) },
+  discardHeld: {
+    code: 71,
+    fields: { origin: replica },
+    apply: ({ regions: all }, { origin }) => all.arrivals.discard(origin),
   },
   nextLog: {
     code: 49,

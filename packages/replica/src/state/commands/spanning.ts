@@ -1,10 +1,10 @@
 import { assert, type PartitionId } from '@skerry/base';
 import type { TxnOperation } from '@skerry/api';
-import { registerValue, valueStamp, type Stamp } from '@skerry/crdt';
+import type { Stamp } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
 import { abroadFeature, noteFeature, spanningFeature } from '../features.ts';
-import { leaseMark } from '../lease-mark.ts';
-import { deleteKey, valueAt, type Changes, type Machine } from '../machine.ts';
+import { leaseMark } from '../leases/lease-mark.ts';
+import { deleteKey, registerAt, type Changes, type Machine } from '../machine.ts';
 import { list } from '../record.ts';
 import type { CommandResult, TxnResult } from '../result.ts';
 import type { Session } from '../sessions.ts';
@@ -25,10 +25,10 @@ import {
   type SpanningTxn,
   type Vote,
   wholeOf,
-} from '../spanning-txn.ts';
-import type { LetIn, SpanningOperation } from '../txn-layout.ts';
-import type { WriteResult } from '../values.ts';
-import { wholeLayout, type Whole } from '../whole.ts';
+} from '../transactions/spanning-txn.ts';
+import type { LetIn, SpanningOperation } from '../transactions/txn-layout.ts';
+import type { WriteResult } from '../values/values.ts';
+import { wholeLayout, type Whole } from '../regions/whole.ts';
 import { holds, refusalOf } from './txn.ts';
 
 /**
@@ -198,11 +198,12 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
     noteEnd(machine, attemptId(txn));
     return giveUp(machine, txn, participantsOf(txn));
   }
-  const result: CommandResult =
+  const own: CommandResult =
     refusal === null
       ? { kind: 'txn', succeeded, results: resultsOf(txn, votes, branch) }
       : { kind: 'error', code: refusal };
-  const end = refusal === null ? branch : 'neither';
+  const result = id.idempotency === undefined ? own : machine.idempotency.once(id.idempotency, () => own);
+  const end = refusal === null && result === own ? branch : 'neither';
   machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
   machine.outcome.results.push({ id, result });
   const isAbroad = end !== 'neither' && machine.header.features.has(abroadFeature);
@@ -266,11 +267,7 @@ function foresee(machine: Machine, branch: readonly TxnOperation[], stamp: Stamp
   const written: Map<string, TxnResult> = new Map();
   return branch.map((operation) => {
     const { key } = operation;
-    if (operation.kind === 'get') {
-      const current = valueAt(machine, key);
-      const value = registerValue(current);
-      return written.get(key) ?? { key, value, stamp: current === null || value === null ? null : valueStamp(current) };
-    }
+    if (operation.kind === 'get') return written.get(key) ?? { key, ...registerAt(machine, key) };
     const isSet = operation.kind === 'set';
     const own = isSet ? stampOfSet(machine, operation, stamp) : null;
     written.set(key, { key, value: isSet ? operation.value : null, stamp: own });
@@ -297,6 +294,7 @@ function note(
 function carryOut(machine: Machine, { txn, votes }: Preparation, end: Ending): void {
   const vote = votes.find((one) => one.partition === machine.partition);
   if (end === 'neither' || vote === undefined) return;
+  machine.values.history.note = txn.id.note ?? null;
   const last: Map<string, Exclude<TxnOperation, { kind: 'get' }> | LetIn> = new Map();
   for (const operation of partOf(txn, machine.partition)[end])
     if (operation.kind !== 'get') last.set(operation.key, operation);

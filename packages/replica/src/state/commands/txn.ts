@@ -2,10 +2,10 @@ import { assert } from '@skerry/base';
 import { isTombstone, registerValue, stampToText, valueStamp, valueType, type ValueType } from '@skerry/crdt';
 import type { Compare, TxnOperation } from '@skerry/api';
 import { commandId, type CommandId } from '../command-id.ts';
-import { deleteKey, valueAt, type Machine, type Writes } from '../machine.ts';
+import { deleteKey, valueAt, registerAt, type Machine, type Writes } from '../machine.ts';
 import { list } from '../record.ts';
 import { readBytes, type CommandErrorCode, type PassingResult, type TxnResult } from '../result.ts';
-import { compareLayout, operationLayout } from '../txn-layout.ts';
+import { compareLayout, operationLayout } from '../transactions/txn-layout.ts';
 import { sameValue } from './writes.ts';
 
 export interface TxnCommand {
@@ -85,11 +85,8 @@ export function refusalOf(machine: Machine, branch: readonly TxnOperation[]): Co
 function carryOut(machine: Machine, operation: TxnOperation): TxnResult {
   const { key } = operation;
   switch (operation.kind) {
-    case 'get': {
-      const current = valueAt(machine, key);
-      const value = registerValue(current);
-      return { key, value, stamp: current === null || value === null ? null : valueStamp(current) };
-    }
+    case 'get':
+      return { key, ...registerAt(machine, key) };
     case 'set': {
       const end = machine.values.write(key, { type: 'register', value: operation.value }, operation.lease ?? null);
       // Types, leases and sizes were checked.

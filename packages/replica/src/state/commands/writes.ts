@@ -1,10 +1,10 @@
 import { equalBytes } from '@skerry/base';
-import { decodeRequest, encodeRequest, registerValue, valueStamp, valueType, type UpdateRequest } from '@skerry/crdt';
+import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
-import { deleteKey, valueAt, type Machine, type Writes } from '../machine.ts';
+import { deleteKey, valueAt, registerAt, type Machine, type Writes } from '../machine.ts';
 import { bytes, optional, text } from '../record.ts';
 import type { CommandResult } from '../result.ts';
-import type { WriteResult } from '../values.ts';
+import type { WriteResult } from '../values/values.ts';
 
 /** Consistent writes of one key. `lease`: the key goes when that ends; null: it hangs on none. */
 export type WriteCommand =
@@ -33,7 +33,14 @@ export const writes: Writes<WriteCommand> = {
   set: {
     code: 1,
     fields: { id: commandId, key: text, value: bytes, lease: optional(text) },
-    answer: (machine, { key, value, lease }) => setKey(machine, { key, value, lease }),
+    read: (r) => ({
+      kind: 'set',
+      id: commandId.read(r),
+      key: r.text(),
+      value: r.bytes(),
+      lease: r.bool() ? r.text() : null,
+    }),
+    answer: setKey,
   },
 
   delete: {
@@ -52,9 +59,7 @@ export const writes: Writes<WriteCommand> = {
       const current = valueAt(machine, key);
       const type = valueType(current);
       if (type !== null && type !== 'register') return { kind: 'error', code: 'WRONG_TYPE' };
-      const value = registerValue(current);
-      if (!sameValue(value, oldValue))
-        return { kind: 'refused', value, stamp: current === null || value === null ? null : valueStamp(current) };
+      if (!sameValue(registerValue(current), oldValue)) return { kind: 'refused', ...registerAt(machine, key) };
       if (newValue !== null) return setKey(machine, { key, value: newValue, lease });
       if (lease !== null && machine.leases.find(lease) === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
       deleteKey(machine, key);
@@ -91,7 +96,7 @@ function setKey(
 }
 
 function ended(end: WriteResult): CommandResult {
-  return 'error' in end ? { kind: 'error', code: end.error } : { kind: 'applied', stamp: end.stamp };
+  return 'error' in end ? { kind: 'error', code: end.error } : end;
 }
 
 export function sameValue(a: Uint8Array | null, b: Uint8Array | null): boolean {

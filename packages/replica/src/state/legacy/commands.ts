@@ -26,8 +26,8 @@ import {
   valuesLayout,
   type Field,
 } from '../record.ts';
-import type { LogPiece, NewLog } from '../region-changes.ts';
-import { positionsLayout } from '../region-record.ts';
+import type { LogPiece, NewLog } from '../regions/region-changes.ts';
+import { positionsLayout } from '../regions/region-record.ts';
 import { replaceValues, type ReplacedValues } from './replace-values.ts';
 import {
   reseed,

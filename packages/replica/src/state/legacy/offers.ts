@@ -1,10 +1,10 @@
 import { compareStamps, stampZero, type Operation, type Stamp } from '@skerry/crdt';
-import type { KeyRecord } from '../key-record.ts';
-import type { Known } from '../late-writes.ts';
+import type { KeyRecord } from '../values/key-record.ts';
+import type { Known } from '../values/late-writes.ts';
 import type { Machine } from '../machine.ts';
-import type { Effect } from '../region-entry.ts';
-import { concernsRegister } from '../same.ts';
-import { takesUnseen } from '../taken-away.ts';
+import type { Effect } from '../regions/region-entry.ts';
+import { concernsRegister } from '../values/same.ts';
+import { takesUnseen } from '../values/taken-away.ts';
 
 /* Writes that an evicted region offered before it was re-seeded. `commands.ts` explains why this directory exists. */
 

@@ -10,8 +10,8 @@ import {
   type Value,
 } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
-import type { Positions } from '../region-record.ts';
-import { sameDigest } from '../same.ts';
+import type { Positions } from '../regions/region-record.ts';
+import { sameDigest } from '../values/same.ts';
 
 /**
  * Values of the region that this one is re-seeded from, in place of the own ones; null: it has no such key. It had applied

@@ -1,10 +1,10 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { compareStamps, stampAfter, stampMax, type Dot, type Stamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
-import type { AdoptedState, LogPiece } from '../region-changes.ts';
-import { decodeRegionEntry, type Effect } from '../region-entry.ts';
-import { originState } from '../region-log.ts';
-import { unknownOrigin, withoutPositions } from '../region-record.ts';
+import type { AdoptedState, LogPiece } from '../regions/region-changes.ts';
+import { decodeRegionEntry, type Effect } from '../regions/region-entry.ts';
+import { originState } from '../regions/region-log.ts';
+import { unknownOrigin, withoutPositions } from '../regions/region-record.ts';
 import { applyOffer, discardIfDeleted } from './offers.ts';
 
 /* The steps of a re-seeding. `commands.ts` explains why this directory exists. */

@@ -5,13 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { regionId, nodeId } from '@skerry/base';
 import { afterEach, describe, expect, test } from 'vitest';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 import { TestClient } from '../../testing/test-client.ts';
-import { roomOf } from './dev-cluster.ts';
 import { PageFiles } from './files.ts';
-import { policyOf } from './routes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skerry-console-'));
 const ends: (() => unknown)[] = [() => rmSync(folder, { recursive: true, force: true })];
@@ -54,26 +51,23 @@ describe('files of the page', () => {
   });
 });
 
-test('the page may speak to the nodes of its cluster alone, and an address cannot widen that', () => {
-  const node = (clientUrl: string, adminUrl: string): object => ({
-    node: nodeId('n'),
-    peerUrl: 'ws://peer:1',
-    clientUrl,
-    adminUrl,
-  });
-  const region = { region: regionId('r'), state: 'up', partitions: [], clockOffsetMs: null };
-  const policy = policyOf([
-    { ...region, nodes: [node('ws://a:1/x', 'http://a:2'), node('', "http://b; script-src 'unsafe-inline'")] },
-    { ...region, state: 'evicted', nodes: [node('ws://gone:1', 'http://gone:2')] },
-  ] as never);
-  expect(policy).toContain("connect-src 'self' http://a:2 ws://a:1;");
-  expect(policy).not.toMatch(/peer|gone|unsafe-inline/);
-  expect(policyOf([], ['http://127.0.0.1:7142', "ws://x; script-src 'unsafe-inline'"])).toContain(
-    "connect-src 'self' http://127.0.0.1:7142;",
-  );
-});
-
 describe('on the admin port', () => {
+  test('the page may run scripts only from its own origin', async () => {
+    server = await startTestServer();
+    const policy = (await fetch(server.adminUrl)).headers.get('content-security-policy');
+    expect(policy).toContain("default-src 'none'; script-src 'self' 'wasm-unsafe-eval';");
+  });
+
+  test('the status names the last event, and events are fetched after an id', async () => {
+    server = await startTestServer();
+    const get = async (path: string): Promise<unknown> => (await fetch(`${server?.adminUrl}${path}`)).json();
+    const { run, events } = (await get('/admin/events')) as { run: string; events: unknown[] };
+    expect(events[0]).toMatchObject({ id: 1, kind: 'started' });
+    expect(await get('/status')).toMatchObject({ lastEvent: { run }, nats: null, votingRegions: { version: 0 } });
+    expect(await get('/admin/events?after=1000')).toEqual({ run, events: [] });
+    expect(await get('/admin/events?after=x')).toMatchObject({ code: 'BAD_REQUEST' });
+  });
+
   test('clients are served, too, so that one address is enough', async () => {
     server = await startTestServer();
     const client = await TestClient.greeted(server.adminUrl.replace('http', 'ws'));
@@ -100,7 +94,7 @@ describe('on the admin port', () => {
       format: 1,
       control: { url: `http://127.0.0.1:${port}/`, token: 't' },
       replication: 3,
-      regions: [{ name: 'r', nodes, room: [{ admin: 'http://b:2', client: 'ws://b:1' }] }],
+      regions: [{ name: 'r', nodes }],
     };
     writeFileSync(join(folder, 'dev.json'), JSON.stringify(state));
     const ask = async (order?: object): Promise<unknown> => {
@@ -125,8 +119,5 @@ describe('on the admin port', () => {
     expect(orders[0]).toBe('Bearer t {"action":"kill","node":"a"}');
     expect(await ask({ action: 'add', region: 'r' })).toEqual({ status: 'ok', started });
     expect(await ask({ action: 'add', node: 'a' })).toMatchObject({ code: 'BAD_REQUEST' });
-    const dev = { dataFolder: join(folder, 'a'), faultInjection: true };
-    expect(await roomOf(dev)).toEqual(['http://b:2', 'ws://b:1']);
-    expect(await roomOf({ ...dev, faultInjection: false })).toEqual([]);
   });
 });

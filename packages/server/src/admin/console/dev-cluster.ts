@@ -15,7 +15,6 @@ const stateSchema = z.object({
   regions: z.array(
     z.object({
       name: z.string(),
-      room: z.array(z.object({ client: z.string(), admin: z.string() })).default([]),
       nodes: z.array(
         z.object({
           name: z.string(),
@@ -72,18 +71,6 @@ export function addDevRoutes(
     if (!response.ok) throw new HttpError('BAD_REQUEST', await response.text());
     return { status: 'ok', ...(order.action === 'add' ? startedSchema.parse(await response.json()) : {}) };
   });
-}
-
-/** Where nodes of a dev cluster will listen that may yet be added, so that a page that is open can speak to them; else nothing. */
-export async function roomOf({
-  dataFolder,
-  faultInjection,
-}: {
-  readonly dataFolder: string;
-  readonly faultInjection: boolean;
-}): Promise<string[]> {
-  const state = faultInjection ? await readState(dataFolder) : null;
-  return state?.regions.flatMap(({ room }) => room.flatMap(({ client, admin }) => [admin, client])) ?? [];
 }
 
 /** null: no supervisor tells of itself there. */

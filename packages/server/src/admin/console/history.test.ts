@@ -24,8 +24,11 @@ test('the time that calls took is told by kind, since the last time', () => {
 test('a quarter of an hour is kept, and what is new is told alone', async () => {
   const partitions = [{ partition: 0, head: 9, applied: 5, lagMs: 1_500, unacknowledged: 0 }];
   const sources = {
-    numbers: () => ({ receipts_settled_total: 3, pending_writes: 2 }),
-    counts: () => [{ name: 'client_requests_total', label: '', help: '', counts: new Map([['get', 5]]) }],
+    numbers: () => ({ receipts_settled_total: 3, pending_writes: 2, elections_won_total: 4 }),
+    counts: () => ({
+      client_requests_total: ['operation', new Map([['get', 5]])],
+      client_request_errors_total: ['code', new Map([['NO_LEADER', 6]])],
+    }),
     regions: () => [{ region: 'b', state: 'up', nodes: [], partitions, clockOffsetMs: 0 }],
     storage: async () => ({ bytesUsed: 1, fileBytes: 2, bytesWritten: 3, syncCount: 4, lastSyncMs: 5 }),
   } as unknown as MetricSources;
@@ -36,6 +39,9 @@ test('a quarter of an hour is kept, and what is new is told alone', async () => 
     {
       atMs: 200,
       requests: { get: 5 },
+      errors: { NO_LEADER: 6 },
+      elections: 4,
+      unconfirmed: { b: { writes: null, seconds: null } },
       settled: 3,
       pending: 2,
       conflicts: 0,

@@ -1,19 +1,25 @@
 import { regionHealth } from '../region-health.ts';
 import type { MetricSources } from '../metrics.ts';
-import type { Percentiles, Spread } from './percentiles.ts';
+import type { Percentiles, LatencySummary } from './percentiles.ts';
 
-/** One look at a node. Totals count from its start. */
+/** One sample of a node's metrics. Totals count from the node's start. */
 export interface Sample {
   readonly atMs: number;
   /** Requests of clients and HTTP, by operation. */
   readonly requests: Readonly<Record<string, number>>;
+  /** Error responses to those requests, by code. */
+  readonly errors: Readonly<Record<string, number>>;
+  /** Leader elections that this node has won. */
+  readonly elections: number;
   /** Since the sample before, by kind of call. */
-  readonly latencies: Readonly<Record<string, Spread>>;
+  readonly latencies: Readonly<Record<string, LatencySummary>>;
   /** Quorum-less writes that are settled, and those that wait. */
   readonly settled: number;
   readonly pending: number;
   readonly conflicts: number;
-  /** Changes of each other region that this one has not applied, and for how long they have been known. */
+  /** The writes that each other region has not confirmed, and the age of the oldest. Null means unknown. */
+  readonly unconfirmed: Readonly<Record<string, { readonly writes: number | null; readonly seconds: number | null }>>;
+  /** The inbound lag behind each other region. A console served by a 0.2 node requires this field. */
   readonly lag: Readonly<Record<string, { readonly operations: number; readonly seconds: number }>>;
   readonly disk: {
     readonly usedBytes: number;
@@ -27,7 +33,7 @@ export interface Sample {
 export const sampleEveryMs = 5_000;
 const samplesMax = 181;
 
-/** What a node was like in the last quarter of an hour, for those who have no Prometheus. */
+/** The last 15 minutes of a node's main metrics, so that the console needs no Prometheus. */
 export class History {
   readonly #sources: MetricSources;
   readonly #percentiles: Percentiles;
@@ -40,7 +46,10 @@ export class History {
   }
 
   start(): void {
-    this.#timer = setInterval(() => void this.sample(Date.now()).catch(() => {}), sampleEveryMs);
+    const sample = (): void => void this.sample(Date.now()).catch(() => {});
+    // The first sample is the baseline for the totals, so that the charts include the elections at startup.
+    sample();
+    this.#timer = setInterval(sample, sampleEveryMs);
     this.#timer.unref();
   }
 
@@ -60,19 +69,30 @@ export class History {
       receipts_settled_total: settled = 0,
       pending_writes: pending = 0,
       conflicts_total: conflicts = 0,
+      elections_won_total: elections = 0,
     } = numbers();
-    const requests = counts().find(({ name }) => name === 'client_requests_total')?.counts ?? new Map<string, number>();
-    const lag = regionHealth(regions()).map(
+    const { client_requests_total: requests, client_request_errors_total: errors } = counts();
+    const health = regionHealth(regions());
+    const unconfirmed = health
+      .filter(({ state }) => state !== 'evicted')
+      .map(
+        ({ region, unconfirmedWrites: writes, unconfirmedAgeSeconds: seconds }) =>
+          [region, { writes, seconds }] as const,
+      );
+    const lag = health.map(
       ({ region, lagEntries, lagSeconds }) => [region, { operations: lagEntries, seconds: lagSeconds }] as const,
     );
     const stats = await storage();
     this.#samples.push({
       atMs,
-      requests: Object.fromEntries(requests),
+      requests: Object.fromEntries(requests?.[1] ?? []),
+      errors: Object.fromEntries(errors?.[1] ?? []),
+      elections,
       latencies,
       settled,
       pending,
       conflicts,
+      unconfirmed: Object.fromEntries(unconfirmed),
       lag: Object.fromEntries(lag),
       disk: {
         usedBytes: stats.bytesUsed,

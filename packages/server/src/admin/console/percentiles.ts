@@ -1,7 +1,7 @@
 import type { Latency } from '@skerry/base';
 
 /** How long calls took in a stretch of time: the median, and what one in a hundred took longer than. */
-export interface Spread {
+export interface LatencySummary {
   readonly medianMs: number;
   readonly highMs: number;
 }
@@ -30,7 +30,7 @@ export class Percentiles {
   }
 
   /** By kind of call; kinds that were not called are not in it. */
-  take(): Readonly<Record<string, Spread>> {
+  take(): Readonly<Record<string, LatencySummary>> {
     const now = new Map<string, readonly Class[]>();
     for (const [operation, latency] of this.#latencies()) {
       const kind = kinds[operation];

@@ -16,7 +16,7 @@ export class Members {
     readonly region: string;
     readonly databases: Databases;
     readonly chaos: Chaos;
-    /** Told how far it is. */
+    /** Receives progress messages. */
     readonly say: (text: string) => void;
   }) {
     this.#region = parts.region;
@@ -34,7 +34,7 @@ export class Members {
     this.#say(`${started.node} is a member. The table shows the replicas as they move to it.`);
   }
 
-  /** `isMember`: false where it was only started, or only drained, when somebody closed the page. */
+  /** `isMember` is false if the page was closed halfway through adding or draining the node. */
   async drain(name: string, isMember: boolean): Promise<void> {
     if (isMember) {
       this.#say(`${name} is transferring its replicas…`);

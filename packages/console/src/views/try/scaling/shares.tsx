@@ -6,11 +6,11 @@ import { type Part, type Share, sharesOf } from '../../../model/shares.ts';
 import { diskWrites, latestOf } from '../../../model/traffic.ts';
 import { useAsked } from '../../../parts/asked.ts';
 import { type Column, Table } from '../../../parts/table.tsx';
-import { numberText } from '../../../parts/text.ts';
+import { numberText } from '../../../model/text.ts';
 
-/** Nodes take their own measure every five seconds. */
+/** Nodes take a sample every 5 seconds. */
 const everyMs = 2_500;
-/** More of them are told as a number alone. */
+/** With more partitions, the table shows only their number. */
 const drawnMax = 64;
 
 const words: Readonly<Record<Part, string>> = {
@@ -20,7 +20,7 @@ const words: Readonly<Record<Part, string>> = {
   none: 'not hosted on this node',
 };
 
-/** Which node has which partitions, and what that gives it to do. */
+/** The placement of partitions on nodes, and each node's disk load. */
 export function Shares({ region, nodes }: { readonly region: RegionView; readonly nodes: Nodes }): JSX.Element {
   const histories = historiesOf(nodes);
   const asked = useAsked(() => histories.read(), [histories], { everyMs });

@@ -3,11 +3,11 @@ import { useEffect, useMemo } from 'preact/hooks';
 import type { Databases } from '../../../io/databases.ts';
 import { useStore } from '../../../io/store.ts';
 import { Writer } from '../../../io/writer.ts';
-import { countText, numberText, secondsText } from '../../../parts/text.ts';
+import { countText, numberText, secondsText } from '../../../model/text.ts';
 
 const prefix = 'console/scaling/';
 
-/** Calls of a client all the time, so that it is seen whether anybody notices what is done to the nodes. */
+/** A continuous write load, which shows whether membership changes affect clients. */
 export function Writes({ region, databases }: { readonly region: string; readonly databases: Databases }): JSX.Element {
   const writer = useMemo(() => new Writer(prefix), []);
   useEffect(() => () => writer.stop(), [writer]);

@@ -1,0 +1,36 @@
+import { randomFloat, type Random } from './random.ts';
+
+export interface BackoffRange {
+  readonly minMs: number;
+  readonly maxMs: number;
+  /** The largest share of a delay that is randomly left out. Default 0.5. */
+  readonly jitter?: number;
+}
+
+/**
+ * The delay before retry number `retry`, counted from 0. It doubles from `minMs` to `maxMs`, less a random part, so that
+ * processes that failed together do not retry together.
+ */
+export function backoffMs(retry: number, { minMs, maxMs, jitter = 0.5 }: BackoffRange, random: Random): number {
+  return Math.min(maxMs, minMs * 2 ** Math.min(retry, 30)) * (1 - randomFloat(random) * jitter);
+}
+
+/** Counts consecutive retries for {@link backoffMs}. */
+export class Backoff {
+  readonly #range: BackoffRange;
+  readonly #random: Random;
+  #retries = 0;
+
+  constructor(range: BackoffRange, random: Random) {
+    this.#range = range;
+    this.#random = random;
+  }
+
+  nextMs(): number {
+    return backoffMs(this.#retries++, this.#range, this.#random);
+  }
+
+  reset(): void {
+    this.#retries = 0;
+  }
+}

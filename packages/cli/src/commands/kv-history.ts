@@ -1,0 +1,190 @@
+import type { Change } from '@skerry/client';
+import { Command, Option } from 'commander';
+import {
+  callOptions,
+  onLongSession,
+  parseCount,
+  withConnection,
+  withDeadline,
+  type CliContext,
+  type Session,
+} from '../command.ts';
+import { CliError, exitCode } from '../exit-code.ts';
+import { reportIfHomeIsDown } from '../history/home.ts';
+import { noHistoryText, requireHistory } from '../history/missing.ts';
+import { differenceJson, patchOf } from '../history/patch.ts';
+import { parsePoint, parseTime, pointText, type Point } from '../history/point.ts';
+import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
+import { formatJson, jsonValue, shorten, visible, type Column } from '../output.ts';
+import { isLocal, withLocal, type CallFlags, type LocalFlags } from './call-flags.ts';
+
+type Row = Change<Uint8Array>;
+
+interface HistoryFlags extends CallFlags, LocalFlags {
+  readonly prefix?: boolean;
+  readonly since?: Date;
+  readonly limit?: number;
+}
+
+interface DiffFlags extends CallFlags {
+  readonly prefix?: boolean;
+  readonly since?: Point;
+  readonly revision?: number;
+}
+
+const pageLimit = 256;
+const cellLengthMax = 60;
+
+export function historyCommand(context: CliContext): Command {
+  const command = withLocal(
+    withDeadline(withConnection(new Command('history'))),
+    'read from a single node, without a quorum; the result may be stale',
+  )
+    .description('list the changes of a key, newest first; exit code 2 if it has none')
+    .argument('<key>')
+    .option('--prefix', 'list the changes of all keys with this prefix')
+    .option('--since <time>', 'list only changes since a timestamp, or within a duration such as 2h', parseTime)
+    .option('--limit <count>', 'maximum number of changes to list', parseCount)
+    .addHelpText(
+      'after',
+      `
+History covers registers, and lists what this region committed. REGION is where the write was made, and AUTHOR is the name
+of its access token. Revision numbers differ between regions. The table shortens long values; -o json prints them whole.
+
+Examples:
+  skerry kv history app/mode
+  skerry kv history app/ --prefix --since 2h`,
+    );
+  return onLongSession<HistoryFlags>(context, command, async (session, flags, [key = '']) => {
+    const { terminal, output } = session;
+    reportIfHomeIsDown(session);
+    const seen = { count: 0, hasConflicts: false };
+    const rows = firstOf(changesOf(session, { key, flags }, seen), flags.limit ?? Infinity);
+    const columns = allColumns.filter(({ heading }) => heading !== 'KEY' || flags.prefix === true);
+    await printListing(terminal, output === 'json' ? jsonParts(rows, changeJson) : tableParts(rows, columns));
+    if (flags.since !== undefined && !isLocal(flags)) await warnIfOlderThanHistory(session, flags, flags.since);
+    if (seen.hasConflicts)
+      terminal.err(`Other writes to this key lost a merge. To list them, run: skerry conflicts ls ${visible(key)}\n`);
+    if (seen.count > 0 || flags.prefix === true || flags.since !== undefined) return exitCode.valid;
+    terminal.err(`${noHistoryText(key)}\n`);
+    return exitCode.refused;
+  });
+}
+
+async function warnIfOlderThanHistory({ db, terminal }: Session, flags: HistoryFlags, since: Date): Promise<void> {
+  if (terminal.outClosed) return;
+  const { partitions } = await db.history.status(callOptions(flags, terminal));
+  const [shortest] = partitions.toSorted((a, b) => b.oldestMs - a.oldestMs);
+  if (shortest === undefined || shortest.oldestMs <= since.getTime()) return;
+  const start = new Date(shortest.oldestMs).toISOString();
+  terminal.err(
+    `Warning: changes before ${start} are missing; the oldest revision kept is ${shortest.oldestRevision}\n`,
+  );
+}
+
+async function* changesOf(
+  { db, terminal }: Session,
+  { key, flags }: { readonly key: string; readonly flags: HistoryFlags },
+  seen: { count: number; hasConflicts: boolean },
+): AsyncGenerator<Row> {
+  const options = {
+    ...callOptions(flags, terminal),
+    ...(flags.since && { since: flags.since }),
+    prefix: flags.prefix === true,
+    consistent: !isLocal(flags),
+    limit: Math.min(pageLimit, flags.limit ?? Infinity),
+  };
+  let before: string | null = null;
+  do {
+    const page = await db.history.list(key, before === null ? options : { ...options, before });
+    seen.count += page.entries.length;
+    seen.hasConflicts ||= page.conflicts;
+    yield* page.entries;
+    before = page.next;
+  } while (before !== null);
+}
+
+const allColumns: readonly Column<Row>[] = [
+  { heading: 'REVISION', cell: ({ revision }) => revision, alignRight: true },
+  { heading: 'TIME', cell: ({ time }) => time.toISOString() },
+  { heading: 'REGION', cell: ({ region }) => region },
+  { heading: 'AUTHOR', cell: ({ author }) => author },
+  {
+    heading: 'MESSAGE',
+    cell: ({ message, baseline }) => (baseline ? '(oldest value kept)' : message && shorten(message, cellLengthMax)),
+  },
+  { heading: 'KEY', cell: ({ key }) => key },
+  { heading: 'VALUE', cell: valueCell },
+];
+
+function valueCell({ value, purged }: Row): string {
+  if (value === null) return purged ? '(purged)' : '(deleted)';
+  const json = jsonValue(value);
+  return 'value' in json ? shorten(json.value ?? '', cellLengthMax) : `(${value.length} bytes, not text)`;
+}
+
+function changeJson(change: Row): object {
+  const { revision, time, region, author, message, key, value, version, partition, deleted, purged, baseline } = change;
+  return {
+    revision,
+    time: time.toISOString(),
+    region,
+    author,
+    message,
+    key,
+    value: null,
+    ...(jsonValue(value) as object),
+    deleted,
+    purged,
+    baseline,
+    version,
+    partition,
+  };
+}
+
+export function diffCommand(context: CliContext): Command {
+  const command = withDeadline(withConnection(new Command('diff')))
+    .description('compare a key with an earlier value; by default, show its last change')
+    .argument('<key>')
+    .option('--prefix', 'compare all keys with this prefix; needs --since or --revision')
+    .option('--since <point>', 'compare with the state at a timestamp, a duration ago, or a revision', parsePoint)
+    .addOption(
+      new Option('--revision <number>', 'compare with the state at this revision')
+        .argParser(parseCount)
+        .conflicts('since'),
+    )
+    .addHelpText(
+      'after',
+      `
+A key that has changed and changed back is not shown. A timestamp without a zone is local time.
+
+Examples:
+  skerry kv diff app/mode
+  skerry kv diff app/ --prefix --since 2h`,
+    );
+  return onLongSession<DiffFlags>(context, command, async (session, flags, [key = '']) => {
+    const { db, terminal, output } = session;
+    reportIfHomeIsDown(session);
+    const given = flags.revision === undefined ? flags.since : { revision: flags.revision };
+    const point = given ?? (await beforeLastChange(session, flags, key));
+    const { changes } = await db.history.diff(key, {
+      ...callOptions(flags, terminal),
+      ...point,
+      prefix: flags.prefix === true,
+    });
+    if (changes.length === 0 && flags.prefix !== true) await requireHistory(session, flags, key);
+    if (output === 'json') terminal.out(formatJson(changes.map(differenceJson)));
+    else if (changes.length === 0) terminal.err(`no differences since ${pointText(point)}\n`);
+    else for (const change of changes) terminal.out(patchOf(change, { from: pointText(point), to: 'now' }));
+    return exitCode.valid;
+  });
+}
+
+async function beforeLastChange({ db, terminal }: Session, flags: DiffFlags, key: string): Promise<Point> {
+  if (flags.prefix === true) throw new CliError('--prefix needs --since or --revision, as in --since 2h');
+  const { entries } = await db.history.list(key, { ...callOptions(flags, terminal), limit: 2 });
+  const [last, previous] = entries;
+  if (last === undefined) throw new CliError(noHistoryText(key), exitCode.refused);
+  if (last.baseline) throw new CliError(`not found: history has no change of ${key}`, exitCode.refused);
+  return { revision: previous === undefined || previous.baseline ? last.revision - 1 : previous.revision };
+}

@@ -1,0 +1,188 @@
+import type { SkippedKey } from '@skerry/client';
+import { Command, Option } from 'commander';
+import { complaint } from '../answers.ts';
+import {
+  callOptions,
+  onLongSession,
+  onSession,
+  parseCount,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type CliContext,
+  type Session,
+} from '../command.ts';
+import type { HistoryCalls } from '../database.ts';
+import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
+import { countOf } from '../files/report.ts';
+import { reportIfHomeIsDown } from '../history/home.ts';
+import { requireHistory } from '../history/missing.ts';
+import { differenceJson, patchOf } from '../history/patch.ts';
+import { parsePoint, pointText, type Point } from '../history/point.ts';
+import { formatJson, visible } from '../output.ts';
+import { withMessage, type CallFlags } from './call-flags.ts';
+
+interface RollbackFlags extends CallFlags {
+  readonly prefix?: boolean;
+  readonly all?: boolean;
+  readonly to?: Point;
+  readonly revision?: number;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly message?: string;
+}
+
+type Options = Parameters<HistoryCalls['rollback']>[1];
+type Result = Awaited<ReturnType<HistoryCalls['rollback']>>;
+
+/** A time that kv history printed comes from the leader's clock, which may be ahead of this one. */
+const clockSkewMsMax = 60_000;
+
+const skipReasons: Readonly<Record<SkippedKey['reason'], string>> = {
+  lock: 'it belongs to a lock or an election',
+  leased: 'its current or earlier value has a lease',
+  otherType: 'it now holds another type',
+};
+
+export function rollbackCommand(context: CliContext): Command {
+  const command = withMessage(withWaitRegions(withDeadline(withConnection(new Command('rollback')))))
+    .description('restore an earlier value of a key, by default the previous one; exit code 2 if it changes meanwhile')
+    .argument('<key>')
+    .option('--to <point>', 'restore the state at a timestamp, a duration ago, or a revision', parsePoint)
+    .addOption(
+      new Option('--revision <number>', 'restore the state at this revision').argParser(parseCount).conflicts('to'),
+    )
+    .option('--prefix', 'restore all registers with this prefix, and delete those created since; needs --to')
+    .option('--all', "with --prefix '': allow rolling back every key")
+    .option('--dry-run', 'print the changes without writing them')
+    .option('-y, --yes', 'with --prefix: continue without atomicity if the changes exceed one transaction')
+    .addHelpText(
+      'after',
+      `
+A rollback is a conditional write. It replicates and appears in the history, so a second rollback without --to undoes the
+first. A timestamp without a zone is local time. With --prefix, it skips and lists locks, elections, leased values and keys
+that now hold another type.
+
+Examples:
+  skerry kv rollback app/mode
+  skerry kv rollback app/mode --to 41 -m "revert incident 4711"
+  skerry kv rollback app/ --prefix --to 2026-12-24T09:00Z --dry-run`,
+    );
+  return onLongSession<RollbackFlags>(context, command, async (session, flags, [key = '']) => {
+    const point = flags.revision === undefined ? flags.to : { revision: flags.revision };
+    const prefix = flags.prefix === true;
+    if (prefix && point === undefined)
+      throw new CliError('--prefix needs --to, as in --to 2h or --to 2026-12-24T09:00Z');
+    // An unset shell variable makes an empty prefix.
+    if (prefix && key === '' && flags.all !== true && flags.dryRun !== true)
+      throw new CliError('an empty prefix would roll back every key. To do that, add --all');
+    if (point !== undefined && 'time' in point && point.time.getTime() > Date.now() + clockSkewMsMax)
+      throw new CliError(`${pointText(point)} is in the future; check the date and the time zone`);
+    reportIfHomeIsDown(session);
+    if (!prefix) await requireHistory(session, flags, key);
+    const target = point === undefined ? 'the previous value' : pointText(point);
+    const message = flags.message ?? `rollback to ${target}`;
+    const options = {
+      ...callOptions(flags, session.terminal),
+      ...point,
+      prefix,
+      message,
+      all: flags.all === true,
+      dryRun: flags.dryRun === true,
+    };
+    return printRollback(session, await rollBack(session, { key, options }, flags), target);
+  });
+}
+
+async function rollBack(
+  { db, terminal }: Session,
+  { key, options }: { readonly key: string; readonly options: Options },
+  { yes }: RollbackFlags,
+): Promise<Result> {
+  try {
+    return await db.history.rollback(key, options);
+  } catch (error) {
+    if (!isTypedError(error) || error.code !== 'TXN_TOO_LARGE' || options.prefix !== true) throw error;
+  }
+  const { changes } = await db.history.rollback(key, { ...options, dryRun: true });
+  const problem = `rolling back ${countOf(changes.length, 'key')} exceeds the transaction limit, so it is not atomic`;
+  if (yes === true) terminal.err(`Warning: ${problem}\n`);
+  else if (!/^\s*y(es)?\s*$/i.test((await terminal.ask(`Warning: ${problem}. Continue? [y/N] `)) ?? ''))
+    throw new CliError(
+      `refused: ${problem}. Use --yes to roll back in several transactions. Nothing was changed`,
+      exitCode.refused,
+    );
+  return db.history.rollback(key, { ...options, atomic: false });
+}
+
+function printRollback({ terminal, output }: Session, result: Result, target: string): ExitCode {
+  const { outcome, changes, applied, atomic, skipped, refusedKey } = result;
+  const keys = countOf(changes.length, 'key');
+  const deleteCount = changes.filter(({ to }) => to === null).length;
+  const summary = `${keys} to ${target}${deleteCount === 0 ? '' : `, deleting ${deleteCount}`}`;
+  const failed =
+    outcome === 'planned'
+      ? null
+      : outcome === 'refused'
+        ? {
+            text: `refused: ${visible(refusedKey ?? 'a key')} changed during the rollback; check skerry kv history, then try again`,
+            code: exitCode.refused,
+          }
+        : complaint({ ...result, outcome, version: null });
+  if (output !== 'json')
+    for (const { key, reason } of skipped) terminal.err(`skipped ${visible(key)}: ${skipReasons[reason]}\n`);
+  if (output === 'json') terminal.out(formatJson({ ...result, changes: changes.map(differenceJson) }));
+  else if (failed !== null)
+    terminal.err(`${failed.text}${applied === 0 ? '' : `. Rolled back ${applied} of ${keys}`}\n`);
+  else if (changes.length === 0 && skipped.length > 0)
+    terminal.out(`nothing to roll back: skipped ${countOf(skipped.length, 'key')}, and no other value differs\n`);
+  else if (changes.length === 0) terminal.out(`nothing to roll back: no value differs from ${target}\n`);
+  else if (outcome !== 'planned') terminal.out(`rolled back ${summary}\n`);
+  else {
+    for (const change of changes) terminal.out(patchOf(change, { from: 'now', to: target }));
+    const how = atomic ? '' : '. This exceeds the transaction limit, so it is not atomic';
+    terminal.out(`dry run: would roll back ${summary}${how}\n`);
+  }
+  return failed?.code ?? exitCode.valid;
+}
+
+export function purgeCommand(context: CliContext): Command {
+  const command = withWaitRegions(withDeadline(withConnection(new Command('purge'))))
+    .description("remove a key's old values from the history of all regions; the current value stays")
+    .argument('<key>')
+    .addHelpText(
+      'after',
+      `
+Use this for a secret that was stored by mistake. Overwrite or delete the key first, and rotate the secret: logs, backups
+and free disk pages can still hold a copy (see docs/history.md). A write that lost a merge stays in the conflict ledger,
+where skerry conflicts ls shows it until it expires. A purge cannot be undone.
+
+Example:
+  skerry kv del app/password
+  skerry kv purge app/password --wait-regions all`,
+    );
+  return onSession<CallFlags>(context, command, async (session, flags, [key = '']) => {
+    const { db, terminal, output } = session;
+    reportIfHomeIsDown(session);
+    // A mistyped key must not pass for a purged secret. The purge proceeds anyway, because another region may have the key.
+    const page = await db.history
+      .list(key, { ...callOptions(flags, terminal), regions: 1, limit: 1 })
+      .catch(() => null);
+    const isUnknown = page?.entries.length === 0;
+    if (isUnknown) terminal.err(`Warning: ${db.home()} has no history of ${visible(key)}; check the key\n`);
+    const result = await db.history.purge(key, callOptions(flags, terminal));
+    const failed = complaint(result);
+    if (output === 'json') terminal.out(formatJson(result));
+    else if (failed !== null) terminal.err(`${failed.text}\n`);
+    else if (isUnknown)
+      terminal.err('Nothing was purged in this region. Other regions purge any old values that they have\n');
+    else terminal.out(`purged the old values of ${visible(key)}\n`);
+    if (result.conflicts === true)
+      terminal.err(
+        `Warning: the conflict ledger keeps writes to this key until they expire. To list them, run: skerry conflicts ls ${visible(key)}\n`,
+      );
+    if (failed === null && result.version !== null)
+      terminal.err('The current value was kept. If it is the secret, overwrite or delete the key, then purge again\n');
+    return failed?.code ?? exitCode.valid;
+  });
+}

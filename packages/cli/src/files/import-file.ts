@@ -1,0 +1,96 @@
+import type { Database } from '../database.ts';
+import { CliError, exitCode } from '../exit-code.ts';
+import type { Terminal } from '../terminal.ts';
+import { applyStored, elementGate, type ApplyOptions } from './apply-record.ts';
+import { CorruptDataError } from './decompress.ts';
+import { holdReason } from './holds.ts';
+import { keysIn } from './import-source.ts';
+import { LineError } from './lines.ts';
+import { forEachLimited } from './pool.ts';
+import { storedBytes, type StoredKey } from './records.ts';
+import { refusalOf } from './refusal.ts';
+import { countOf, Spinner, type Copy } from './report.ts';
+
+export interface FileImport {
+  readonly call: ApplyOptions;
+  readonly prefix: string;
+  readonly concurrency: number;
+  readonly withLeased: boolean;
+  /** Of the file, for progress; null: not known. */
+  readonly totalBytes: number | null;
+}
+
+/** The values in flight, which is less than a client may have open. */
+const bytesMax = 16 * 1_024 * 1_024;
+
+interface Sized extends StoredKey {
+  readonly bytes: number;
+}
+
+/** Writes every key of an export by Skerry, Consul or etcd. An export in JSON Lines may be larger than memory. */
+export async function importFile(
+  input: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
+  { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: Copy },
+  { call, prefix, concurrency, totalBytes, withLeased }: FileImport,
+): Promise<void> {
+  const spinner = new Spinner(terminal);
+  /** Stops reading after a failure, because the writer of a pipe may be slow. */
+  const over = new AbortController();
+  /** The last write of each key that is under way: of two lines for one key the later one counts. */
+  const underWay = new Map<string, Promise<void>>();
+  const elements = elementGate();
+  const apply = async ({ key, stored, bytes }: Sized): Promise<void> => {
+    const reason = holdReason(key);
+    if (reason !== null) return copy.leaveOut({ name: key, reason });
+    try {
+      if (!(await applyStored(db, { key, stored }, { call, elements, signal: terminal.interrupted })))
+        throw new CliError(
+          `timeout at ${key} after ${countOf(copy.keys, 'key')}; it is safe to run the import again`,
+          exitCode.timeout,
+        );
+      copy.copied(bytes);
+    } catch (error) {
+      const refusal = refusalOf(error);
+      if (refusal === null) {
+        over.abort();
+        throw error;
+      }
+      copy.skip({ name: key, ...refusal });
+    }
+  };
+  let readBytes = 0;
+  async function* counted(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of input(over.signal)) {
+      readBytes += chunk.length;
+      yield chunk;
+    }
+  }
+  async function* records(): AsyncGenerator<Sized> {
+    for await (const { key, stored } of keysIn(counted(), { copy, withLeased }))
+      yield { key: `${prefix}${key}`, stored, bytes: storedBytes(stored) };
+  }
+  const pool = { limit: concurrency, bytesMax, bytesOf: ({ bytes }: Sized) => bytes, signal: terminal.interrupted };
+  try {
+    await forEachLimited(records(), pool, async (record) => {
+      const { key } = record;
+      const write = (underWay.get(key) ?? Promise.resolve()).then(() => apply(record));
+      underWay.set(key, write);
+      try {
+        await write;
+      } finally {
+        if (underWay.get(key) === write) underWay.delete(key);
+      }
+      const isReading = totalBytes !== null && readBytes < totalBytes;
+      const share = isReading ? ` (${Math.floor((100 * readBytes) / totalBytes)} %)` : '';
+      spinner.show(`Importing: ${countOf(copy.keys, 'key')}${share}`);
+    });
+  } catch (error) {
+    const isBadInput = error instanceof LineError || error instanceof CorruptDataError;
+    if (!isBadInput) throw error;
+    const before = copy.keys === 0 ? 'Nothing was imported' : `Imported ${countOf(copy.keys, 'key')} before the error`;
+    throw new CliError(`${error.message}. ${before}`);
+  } finally {
+    over.abort();
+    spinner.end();
+  }
+}

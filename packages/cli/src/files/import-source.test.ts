@@ -1,0 +1,148 @@
+import { gzipSync } from 'node:zlib';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { runCli } from '../program.ts';
+import { MemoryDatabase } from '../testing/memory-database.ts';
+import { testTerminal } from '../testing/test-terminal.ts';
+import { keysIn } from './import-source.ts';
+import { Copy } from './report.ts';
+
+type Pairs = readonly (readonly [key: string, value: Uint8Array])[];
+
+const base64 = (data: string | Uint8Array): string => Buffer.from(data).toString('base64');
+const consulEntries = (pairs: Pairs): object[] =>
+  pairs.map(([key, value]) => ({ key, flags: 0, value: base64(value) }));
+const etcdEntries = (pairs: Pairs): object[] =>
+  pairs.map(([key, value]) => ({
+    key: base64(key),
+    create_revision: 2,
+    mod_revision: 2,
+    version: 1,
+    ...(value.length === 0 ? {} : { value: base64(value) }),
+  }));
+const consul = (pairs: Pairs): string => `${JSON.stringify(consulEntries(pairs), null, '\t')}\n`;
+const etcdOf = (kvs: readonly object[], more = ''): string =>
+  `{"header":{"cluster_id":14841639068965178418,"revision":6},"kvs":${JSON.stringify(kvs)},${more}"count":${kvs.length}}\n`;
+const etcd = (pairs: Pairs): string => etcdOf(etcdEntries(pairs));
+const oneByOne = (entries: readonly object[], indent = 0): string =>
+  entries.map((entry) => `${JSON.stringify(entry, null, indent)}\n`).join('');
+
+const formats: Readonly<Record<string, (pairs: Pairs) => string>> = {
+  'consul kv export': consul,
+  'two Consul exports in a row': (pairs) => consul(pairs.slice(0, 1)) + consul(pairs.slice(1)),
+  "a Consul export after jq -c '.[]'": (pairs) => oneByOne(consulEntries(pairs)),
+  "a Consul export after jq '.[]'": (pairs) => oneByOne(consulEntries(pairs), 2),
+  "Consul's HTTP API": (pairs) =>
+    JSON.stringify(pairs.map(([Key, value]) => ({ LockIndex: 0, Key, Flags: 0, Value: base64(value) || null }))),
+  'etcdctl get -w json': etcd,
+  'two etcd exports in a row': (pairs) => etcd(pairs.slice(0, 1)) + etcd(pairs),
+  'an etcd export after jq .': (pairs) => JSON.stringify(JSON.parse(etcd(pairs)), null, 2),
+  "an etcd export after jq -c '.kvs[]'": (pairs) => oneByOne(etcdEntries(pairs)),
+  'JSON Lines': (pairs) => oneByOne(pairs.map(([key, value]) => ({ key, valueBase64: base64(value) }))),
+};
+const savings: readonly ((text: string) => Uint8Array)[] = [
+  (text) => Buffer.from(text),
+  (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`),
+  (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
+  (text) => gzipSync(`\ufeff${text}`),
+  (text) => gzipSync(Buffer.from(`\ufeff${text}`, 'utf16le')),
+];
+const port: Pairs = [['app/port', Buffer.from('8080')]];
+
+async function read(file: Uint8Array, chunkBytes: number): Promise<Map<string, string>> {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (let at = 0; at < file.length; at += chunkBytes) yield file.subarray(at, at + chunkBytes);
+  }
+  const found = new Map<string, string>();
+  for await (const { key, stored } of keysIn(chunks(), { copy: new Copy('imported'), withLeased: false }))
+    found.set(key, stored.type === 'register' ? base64(stored.value) : stored.type);
+  return found;
+}
+
+async function imported(input: string | Uint8Array, ...flags: string[]): Promise<[number, string[], string]> {
+  const db = new MemoryDatabase();
+  const terminal = testTerminal({ input });
+  const code = await runCli(['kv', 'import', '-', ...flags], terminal, db.connect);
+  return [code, [...db.values].map(([key, value]) => `${key}=${String(value)}`), terminal.errors()];
+}
+
+test.each(Object.entries(formats))('%s is read exactly, however it was saved', async (_, format) => {
+  const tricky = fc.constantFrom('flags', '"flags":', '}\n{', '{region}', '/é/😀');
+  const pair = fc.tuple(fc.oneof(fc.string({ minLength: 1 }), tricky), fc.uint8Array());
+  const first = fc.tuple(fc.oneof(fc.constant('k'), tricky), fc.uint8Array({ minLength: 1 }));
+  await fc.assert(
+    fc.asyncProperty(
+      first,
+      fc.array(pair),
+      fc.constantFrom(...savings),
+      fc.constantFrom(3, 64, 1e6),
+      async (...drawn) => {
+        const [head, rest, save, chunkBytes] = drawn;
+        const pairs = [head, ...rest];
+        const expected = new Map(pairs.map(([key, value]) => [key, base64(value)]));
+        expect(await read(save(format(pairs)), chunkBytes)).toEqual(expected);
+      },
+    ),
+    { numRuns: 12 },
+  );
+});
+
+test.each([consul, etcd])('a damaged export is read, or rejected with a message for users', async (format) => {
+  const whole = format([...port, ['b', Buffer.from('x')]]);
+  const junk = fc.constantFrom('', '"', '\n', '{', '}', '[', ']', ',', 'null', '0', '\\', '\0', '\ufeff');
+  await fc.assert(
+    fc.asyncProperty(fc.nat(whole.length), fc.nat(12), junk, async (at, length, inserted) => {
+      const damaged = whole.slice(0, at) + inserted + whole.slice(at + length);
+      const outcome = await read(Buffer.from(damaged), 1e6).then(
+        () => 'read',
+        (error: Error) => error.message,
+      );
+      expect(outcome).toMatch(/^read$|^line \d+: |Nothing was imported$/);
+    }),
+    { numRuns: 300 },
+  );
+});
+
+test('a line is read before the next one arrives', async () => {
+  async function* slowPipe(): AsyncGenerator<Uint8Array> {
+    yield Buffer.from('{"key":"a","value":"1"}\n');
+    await new Promise(() => {});
+  }
+  const keys = keysIn(slowPipe(), { copy: new Copy('imported'), withLeased: false });
+  expect((await keys.next()).value).toMatchObject({ key: 'a' });
+});
+
+describe('kv import', () => {
+  test.each([consul, etcd])('stores decoded values, under --prefix', async (format) => {
+    expect(await imported(format(port), '--prefix', 'old/')).toEqual([0, ['old/app/port=8080'], '']);
+  });
+
+  test('leaves out keys on an etcd lease, unless --with-leased is given', async () => {
+    const input = etcdOf([...etcdEntries(port), { key: base64('svc'), value: base64('up'), lease: 7 }]);
+    expect(await imported(input)).toEqual([0, ['app/port=8080'], expect.stringContaining('left out 1: attached to a')]);
+    expect(await imported(input, '--with-leased')).toEqual([0, ['app/port=8080', 'svc=up'], '']);
+  });
+
+  test.each([
+    [etcdOf(etcdEntries(port), '"more":true,'), 4, 'run etcdctl without --limit'],
+    [etcdOf([...etcdEntries(port), { key: '/w==', value: '' }]), 4, 'its key is not UTF-8'],
+    ['[{"key":"app/port","flags":42,"value":"ODA4MA=="}]', 0, 'the Consul flags of 1 key were not imported'],
+    [`{"key":"app/port","value":"8080"}\n${etcd(port)}`, 1, 'line 2: a Consul or etcd export starts here'],
+  ])('reports what it could not take from %s', async (input, code, message) => {
+    expect(await imported(input)).toEqual([code, ['app/port=8080'], expect.stringContaining(message)]);
+  });
+
+  test.each([
+    ['[]', 0, 'the export has no keys'],
+    ['{"header":{"revision":6}}', 0, 'the export has no keys'],
+    [etcd([['a', Buffer.of()]]), 1, 'without --keys-only'],
+    ['[{"key":"a","value":"ODA4MA=="}]', 1, 'entry 1: it has no "flags"'],
+    [`${consul(port)}[{"key":"b","flags":0,"value":"a b"}]`, 1, 'entry 2: "value" is not valid base64'],
+    [consul(port) + consul(port).slice(0, -4), 1, 'in line 13'],
+    ['app/port\n8080\n', 1, "etcdctl get --prefix '' -w json"],
+    ['PK\x03\x04', 1, 'unzip -p FILE'],
+    [gzipSync(consul(port)).subarray(0, -9), 1, 'the gzip data is truncated or corrupt'],
+  ])('writes nothing for input %#, and says why', async (input, code, message) => {
+    expect(await imported(input)).toEqual([code, [], expect.stringContaining(message)]);
+  });
+});

@@ -1,0 +1,10 @@
+import type { Session } from '../command.ts';
+
+/** History calls never fail over, so without this a command would wait in silence for a home region that is down. */
+export function reportIfHomeIsDown({ db, terminal }: Session): void {
+  const [home, connected] = [db.home(), db.region()];
+  if (connected === null || connected === home) return;
+  terminal.err(
+    `waiting: ${home} is unreachable, and each region has its own history; to use another, add --home ${connected}\n`,
+  );
+}

@@ -1,0 +1,15 @@
+import { callOptions, type Session } from '../command.ts';
+import type { CallFlags } from '../commands/call-flags.ts';
+import { CliError, exitCode } from '../exit-code.ts';
+import { visible } from '../output.ts';
+
+export function noHistoryText(key: string): string {
+  const hint = key.endsWith('/') ? 'add --prefix for the keys under it' : 'history covers only registers';
+  return `not found: ${visible(key)} has no history; ${hint}`;
+}
+
+/** A mistyped key, or a prefix without --prefix, must not pass for a key that has not changed. */
+export async function requireHistory({ db, terminal }: Session, flags: CallFlags, key: string): Promise<void> {
+  const { entries } = await db.history.list(key, { ...callOptions(flags, terminal), regions: 1, limit: 1 });
+  if (entries.length === 0) throw new CliError(noHistoryText(key), exitCode.refused);
+}

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { differenceJson, patchOf } from './patch.ts';
+
+type Value = string | Uint8Array | null;
+const bytes = (value: Value): Uint8Array | null => (value === null ? null : Buffer.from(value));
+const linesOf = (from: Value, to: Value): string[] =>
+  patchOf({ key: 'k', from: bytes(from), to: bytes(to), version: null }, { from: 'then', to: 'now' })
+    .split('\n')
+    .slice(0, -1);
+
+test.each<[Value, Value, string[]]>([
+  ['fast', 'slow', ['-fast', '+slow']],
+  ['a\nb\n', 'a\nc\n', ['@@ -1,2 +1,2 @@', ' a', '-b', '+c']],
+  ['a', 'a\n', ['@@ -1,1 +1,1 @@', '-a', '\\ No newline at end of file', '+a']],
+  ['a', '\ta\u001b[2J\r', ['-a', '+\ta\\u001b[2J\\r']],
+  ['a', Buffer.of(0xff, 0), ['Binary values differ: 1 bytes, then 2 bytes']],
+])('the diff of %j and %j', (from, to, expected) => {
+  expect(linesOf(from, to)).toEqual(['--- k (then)', '+++ k (now)', ...expected]);
+});
+
+test('an absent key is told from an empty value', () => {
+  expect(linesOf(null, '')).toEqual(['--- k (then, absent)', '+++ k (now)']);
+  expect(linesOf('x', null)).toEqual(['--- k (then)', '+++ k (now, absent)', '-x']);
+});
+
+test('values with too many differences are shown whole', () => {
+  expect(linesOf('a\n'.repeat(1_100), 'b\n'.repeat(1_100)).slice(2)).toEqual([
+    ...Array(1_100).fill('-a'),
+    ...Array(1_100).fill('+b'),
+  ]);
+});
+
+test('JSON has binary values as base64', () => {
+  expect(differenceJson({ key: 'k', from: Buffer.of(0xff), to: null, version: null })).toEqual({
+    key: 'k',
+    fromBase64: '/w==',
+    to: null,
+  });
+});

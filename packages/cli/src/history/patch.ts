@@ -1,0 +1,67 @@
+import { utf8Decode } from '@skerry/base';
+import type { Difference } from '@skerry/client';
+import { structuredPatch } from 'diff';
+import { visible } from '../output.ts';
+
+/** The time of a diff grows with the square of the changed lines. Beyond this, all old and all new lines are shown. */
+const editsMax = 2_000;
+
+export interface Labels {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** A unified diff of one key, with control characters escaped. */
+export function patchOf({ key, from, to, purged, otherType }: Difference<Uint8Array>, labels: Labels): string {
+  const note = (value: Uint8Array | null): string => (value === null ? ', absent' : '');
+  const head = [
+    `--- ${key} (${labels.from}${purged === true ? ', purged' : note(from)})`,
+    `+++ ${key} (${labels.to}${otherType === true ? ', not a register' : note(to)})`,
+  ];
+  return [...head, ...hunksOf(from, to)].map((line) => `${line.split('\t').map(visible).join('\t')}\n`).join('');
+}
+
+function hunksOf(from: Uint8Array | null, to: Uint8Array | null): string[] {
+  const [before, after] = [from, to].map((value) => (value === null ? '' : utf8Decode(value)));
+  if (typeof before !== 'string' || typeof after !== 'string')
+    return [`Binary values differ: ${from?.length ?? 0} bytes, then ${to?.length ?? 0} bytes`];
+  // Most values lack a final newline, so that is worth a remark only where it changes.
+  const isNewlineChanged = from !== null && to !== null && before.endsWith('\n') !== after.endsWith('\n');
+  const [left = '', right = ''] = [before, after].map((text) =>
+    isNewlineChanged || text === '' || text.endsWith('\n') ? text : `${text}\n`,
+  );
+  const patch = structuredPatch('', '', left, right, '', '', { context: 3, maxEditLength: editsMax });
+  if (patch === undefined) return [...marked('-', before), ...marked('+', after)];
+  return patch.hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) =>
+    lines.length <= 2 && oldLines <= 1 && newLines <= 1
+      ? lines
+      : [`@@ -${oldLines === 0 ? 0 : oldStart},${oldLines} +${newLines === 0 ? 0 : newStart},${newLines} @@`, ...lines],
+  );
+}
+
+function marked(sign: string, text: string): string[] {
+  return text === ''
+    ? []
+    : text
+        .replace(/\n$/, '')
+        .split('\n')
+        .map((line) => sign + line);
+}
+
+/** A value that is not UTF-8 is in `fromBase64` or `toBase64`. Null means that the key does not exist. */
+export function differenceJson({ key, from, to, purged, otherType }: Difference<Uint8Array>): object {
+  return {
+    key,
+    ...valueJson('from', from),
+    ...valueJson('to', to),
+    ...(purged && { purged }),
+    ...(otherType && { otherType }),
+  };
+}
+
+function valueJson(name: string, value: Uint8Array | null): object {
+  const text = value && utf8Decode(value);
+  return value !== null && text === null
+    ? { [`${name}Base64`]: Buffer.from(value).toString('base64') }
+    : { [name]: text };
+}

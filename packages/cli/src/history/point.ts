@@ -1,0 +1,47 @@
+import { parseQuantity } from '@skerry/base';
+import { InvalidArgumentError } from 'commander';
+
+/** A point in a key's history, as the client takes it. */
+export type Point = { readonly revision: number } | { readonly time: Date };
+
+const timestamp = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d(?::?\d\d)?)?)?$/i;
+const forms = 'a timestamp such as 2026-12-24T09:00Z, or a duration such as 90s, 30m, 2h or 1d';
+
+/** Parses a timestamp, or a duration before now. A timestamp without a zone is local time. */
+export function parseTime(text: string): Date {
+  const time = timestampOf(text.trim()) ?? durationAgo(text.trim());
+  if (time === null) throw new InvalidArgumentError(`It must be ${forms}.`);
+  return time;
+}
+
+/** Like {@link parseTime}, but a plain integer is a revision. */
+export function parsePoint(text: string): Point {
+  if (/^[1-9]\d{0,14}$/.test(text)) return { revision: Number(text) };
+  try {
+    return { time: parseTime(text) };
+  } catch {
+    throw new InvalidArgumentError(`It must be a revision, ${forms}.`);
+  }
+}
+
+export function pointText(point: Point): string {
+  return 'revision' in point ? `revision ${point.revision}` : point.time.toISOString();
+}
+
+function timestampOf(text: string): Date | null {
+  const [, day, clock = '00:00', zone = ''] = timestamp.exec(text) ?? [];
+  if (day === undefined) return null;
+  // Date turns February 30 into a day in March.
+  if (new Date(`${day}T00:00Z`).getUTCDate() !== Number(day.slice(-2))) return null;
+  const offset = zone.length < 3 ? zone.toUpperCase() : `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}`;
+  const time = new Date(`${day}T${clock}${offset}`);
+  return Number.isNaN(time.getTime()) ? null : new Date(Math.max(0, time.getTime()));
+}
+
+/** Each part needs a unit, as in `1h30m`. A plain number could be meant as a revision or as seconds. */
+function durationAgo(text: string): Date | null {
+  const parts = text.match(/\d+(?:\.\d+)?(?:ms|[smhd])/g) ?? [];
+  if (parts.length === 0 || parts.join('') !== text) return null;
+  const totalMs = parts.reduce((sum, part) => sum + parseQuantity('duration', part), 0);
+  return new Date(Math.max(0, Date.now() - totalMs));
+}

@@ -1,0 +1,51 @@
+import type { RegionStatus } from '@skerry/protocol';
+import type { Asking } from '../admin.ts';
+import { visible } from '../output.ts';
+import { behind } from './figures.ts';
+import { askOwnRegion } from './own-region.ts';
+
+/** The response of `GET /admin/regions/NAME/leased-keys`. */
+interface LeasedKeys {
+  readonly count: number;
+  readonly keys: readonly string[];
+  readonly complete: boolean;
+}
+
+/** An eviction during an outage must not wait long for its preview. */
+const previewMsMax = 4_000;
+
+/** What evicting `target` loses and frees, as lines of text. */
+export async function evictionPreview(
+  target: RegionStatus,
+  regions: readonly RegionStatus[],
+  asking: Asking,
+): Promise<string> {
+  const { region, state } = target;
+  const signal = AbortSignal.any([asking.signal, AbortSignal.timeout(previewMsMax)]);
+  const leased = await askOwnRegion(
+    regions,
+    { path: `/admin/regions/${region}/leased-keys` },
+    { ...asking, signal },
+  ).then(
+    (body) => describeLeased(body as LeasedKeys),
+    (error: Error) => `unknown (${visible(error.message)})`,
+  );
+  const missing =
+    state === 'up'
+      ? `${behind(target)}, which will still arrive`
+      : `${behind(target)} known, and any that it made since it was last reachable. They are lost unless it returns with its data`;
+  return [
+    state === 'up'
+      ? `${region} is reachable. It will rejoin by itself within seconds, and its lock holders may still be running.`
+      : `${region} is ${state === 'down' ? 'unreachable' : 'already evicted'}.`,
+    `  Its writes that have not arrived here: ${missing}.`,
+    `  Its locks and other leased keys, which are deleted: ${leased}.`,
+    '  Its shares of bounded counters are unavailable until it returns.',
+    '',
+  ].join('\n');
+}
+
+function describeLeased({ count, keys, complete }: LeasedKeys): string {
+  const names = [...keys.map((key) => visible(key)), ...(count > keys.length ? ['…'] : [])];
+  return `${complete ? '' : 'at least '}${count}${count === 0 ? '' : ` (${names.join(', ')})`}`;
+}

@@ -1,0 +1,43 @@
+import type { NodeStatus, RegionStatus } from '@skerry/protocol';
+import { locate, type Asking } from '../admin.ts';
+
+/** The part of a node's `/status` that is read here. */
+interface Described extends Partial<NodeStatus> {
+  readonly notReady?: string | null;
+  readonly regions: readonly RegionStatus[];
+  /** Includes configured regions that `regions` does not list yet. */
+  readonly links?: readonly { readonly region: string; readonly up: boolean }[];
+  readonly linkError?: string | null;
+}
+
+/** Asks every node of every region that is not evicted, and names everything that is not up yet. */
+export async function notUp(regions: readonly RegionStatus[], asking: Asking): Promise<string[]> {
+  const problems = regions.flatMap(({ region, state, nodes }) => {
+    if (state === 'evicted') return [];
+    if (nodes.length === 0) return [Promise.resolve([`${region}: no node is known yet`])];
+    const members = nodes.map(({ node }) => node);
+    return nodes.map(async (node) => {
+      const located = await locate({ region, ...node }, asking);
+      const found = 'problem' in located ? [located.problem] : problemsOf(located.status as Described, members);
+      return found.map((problem) => `${region}/${node.node}: ${problem}`);
+    });
+  });
+  return (await Promise.all(problems)).flat();
+}
+
+function problemsOf(status: Described, members: readonly NodeStatus['node'][]): string[] {
+  const { node, notReady, partitions = [], peers = [], regions, links = [], linkError = null } = status;
+  if (typeof notReady === 'string') return [notReady];
+  const evicted = new Set<string>(regions.flatMap(({ region, state }) => (state === 'evicted' ? [region] : [])));
+  const down = new Set([
+    ...regions.flatMap(({ region, state }) => (state === 'down' ? [region] : [])),
+    ...links.flatMap(({ region, up }) => (up || evicted.has(region) ? [] : [region])),
+  ]);
+  const expected = new Set([...members, ...partitions.flatMap(({ voters }) => voters)]);
+  return [
+    ...partitions.flatMap(({ partition, quorum }) => (quorum ? [] : [`partition ${partition} has no leader`])),
+    ...[...expected].flatMap((peer) => (peer === node || peers.includes(peer) ? [] : [`not connected to ${peer}`])),
+    ...Array.from(down, (region) => `the link to ${region} is down${linkError === null ? '' : ` (${linkError})`}`),
+    ...(regions.some(({ synchronized }) => synchronized === false) ? ['not synchronized'] : []),
+  ];
+}

@@ -1,0 +1,99 @@
+import { describe, expect, it } from 'vitest';
+import { openerWithTokenFrom, type AccessTokenSource } from './access-token.ts';
+import type { Client } from '../client.ts';
+import { connectWith } from '../connect.ts';
+import { applied, errorAnswer, FakeCluster, track } from '../testing/fake-cluster.ts';
+
+const rejection = { kind: 'goodbye', code: 'UNAUTHENTICATED', detail: 'it was revoked' } as const;
+const unauthenticated = { error: { code: 'UNAUTHENTICATED' } };
+
+function revoke(cluster: FakeCluster): void {
+  cluster.welcome = () => rejection;
+  cluster.send('a', rejection);
+}
+
+describe('a revoked token', () => {
+  it('ends watches, and open and later calls', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    const open = [db.watch('k').next(), db.get('k'), db.set('k', 'v')].map((call) => track<unknown>(call));
+    await cluster.host.settle();
+    revoke(cluster);
+    await cluster.host.advance(100);
+    expect(open).toMatchObject([unauthenticated, unauthenticated, { error: { definite: false } }]);
+    await cluster.host.advance(30_000);
+    const later = [db.watch('k').next(), db.set('k', 'v')].map((call) => track<unknown>(call));
+    await cluster.host.advance(1_100);
+    expect(later).toMatchObject([unauthenticated, { error: { code: 'UNAUTHENTICATED', definite: true } }]);
+  });
+
+  it.each(['dead', 'unreachable'] as const)('is reported although another node is %s', async (state) => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster[state].add('b');
+    revoke(cluster);
+    const call = track(db.get('k'));
+    await cluster.host.advance(3_000);
+    expect(call).toMatchObject(unauthenticated);
+  });
+
+  it('is not reported if a slower node accepts it', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster.welcome = (node) => (node === 'a' ? rejection : cluster.welcomeOf(node));
+    cluster.delaysMs.set('b', 400);
+    cluster.send('a', rejection);
+    cluster.onRequest = ({ node }) => (node === 'b' ? applied : undefined);
+    const call = track(db.set('k', 'v'));
+    await cluster.host.advance(3_000);
+    expect(call).toMatchObject({ value: { outcome: 'applied' } });
+  });
+});
+
+describe('a token function', () => {
+  /** `tokens` receives the token of each connection. */
+  function connect(cluster: FakeCluster, accessToken: AccessTokenSource, tokens: string[] = []): Promise<Client> {
+    const { host } = cluster;
+    const openerWith = (token: string): typeof host.openSocket => {
+      tokens.push(token);
+      return host.openSocket;
+    };
+    const { nowMs, setTimer, endOfTurn, random } = host;
+    const openSocket = openerWithTokenFrom(accessToken, openerWith, nowMs);
+    return connectWith({ nowMs, setTimer, endOfTurn, random, openSocket }, { endpoints: ['ws://a'], accessToken });
+  }
+
+  it('replaces a revoked token without failing a call or a watch', async () => {
+    const cluster = new FakeCluster();
+    const tokens: string[] = [];
+    let token = 'old\n';
+    const connecting = connect(cluster, async () => token, tokens);
+    await cluster.host.settle();
+    const db = await connecting;
+    token = 'new';
+    cluster.onRequest = ({ request }) => {
+      if (tokens.at(-1) !== 'new') return errorAnswer('UNAUTHENTICATED');
+      return request.operation.kind === 'watch' ? { kind: 'watch', events: [], cursor: 'c' } : applied;
+    };
+    const calls = [db.set('k', 'v'), db.watch('k').next()].map((call) => track<unknown>(call));
+    await cluster.host.advance(100);
+    expect(calls).toMatchObject([{ value: { outcome: 'applied' } }, { value: { value: { cursor: 'c' } } }]);
+    expect(tokens).toEqual(['old', 'new']);
+  });
+
+  it('may take longer than a connection attempt', async () => {
+    const cluster = new FakeCluster();
+    const slow = (): Promise<string> => new Promise((resolve) => void cluster.host.setTimer(2_500, () => resolve('t')));
+    const connecting = track(connect(cluster, slow));
+    await cluster.host.advance(4_000);
+    expect(connecting.value).toBeDefined();
+  });
+
+  it('that throws is reported with its reason', async () => {
+    const cluster = new FakeCluster();
+    const connecting = track(connect(cluster, () => Promise.reject(new Error('the vault is sealed'))));
+    await cluster.host.settle();
+    expect(connecting).toMatchObject(unauthenticated);
+    expect(String(connecting.error)).toContain('the vault is sealed');
+  });
+});

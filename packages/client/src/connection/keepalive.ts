@@ -1,0 +1,179 @@
+import type { Socket } from '../host.ts';
+
+export interface KeepaliveOptions {
+  /** From dialling to the welcome, and from each sign of life on that way to the next. */
+  readonly openTimeoutMs: number;
+  /** Silence after which a ping goes out while answers are awaited. */
+  readonly quietMs: number;
+  /** The same while nothing is awaited; a watch lives on it. */
+  readonly idleMs: number;
+  /** Silence after a ping, beyond two round trips, that makes the node suspect. */
+  readonly suspectMs: number;
+  /** Silence after a ping, beyond two round trips, that ends the connection. */
+  readonly pongTimeoutMs: number;
+}
+
+/** The loop was late by more than this: the silence may be this process's own. */
+const ownPauseMs = 100;
+/** A frame or a part of one that is worth to be waited for. */
+const largeBytes = 16 * 1_024;
+/** What a pong may take beyond the wait of a line without any distance. Two: a lost packet is repeated after more than one. */
+const roundTrips = 2;
+/** An overloaded node may be silent for this much longer, because a new connection would only add to its load. */
+const overloadPatienceMs = 500;
+/** A node counts as overloaded if it had a backlog this recently when it fell silent. */
+const overloadKeptMs = 1_000;
+
+export type Beat =
+  /** Look again at this time at the latest. */
+  | { readonly kind: 'wait'; readonly untilMs: number }
+  /** Send a ping, and look again. */
+  | { readonly kind: 'ping'; readonly untilMs: number }
+  | { readonly kind: 'dead'; readonly detail: string };
+
+/**
+ * Whether the node at the other end of one connection is alive. Silence is measured in bytes: a value of 500 KB takes most
+ * of a second at 5 Mbit/s, and whoever waited for the whole message would hang up in the middle of it, each time.
+ */
+export class Keepalive {
+  readonly #socket: Socket;
+  readonly #options: KeepaliveOptions;
+  /** When it was dialled, and then when the WebSocket was open: the welcome takes a round trip from there. */
+  #openedMs: number;
+  /** When the last sign of life came; 0: none did. */
+  #heardMs = 0;
+  /** From when silence counts: the last sign of life, or the end of a pause of this process. */
+  #quietSinceMs: number;
+  /** `heardBytes` and `bufferedBytes` of the socket when it was last looked at. */
+  #heardBytes = 0;
+  #bufferedBytes = 0;
+  /** `heardBytes` when the last whole frame was there. */
+  #frameEndBytes = 0;
+  /** When something large was last seen under way. */
+  #transferMs: number = Number.NEGATIVE_INFINITY;
+  /** The least of those that were measured; what else a line carries makes them longer. */
+  #roundTripMs: number | null = null;
+  /** Of the ping that is unanswered, and no byte came since. */
+  #pingSentMs: number | null = null;
+  #greeted = false;
+  #backlogMs: number = Number.NEGATIVE_INFINITY;
+  #checkDueMs = 0;
+  /** Answers are awaited, so silence is suspicious early. */
+  awaiting = false;
+
+  constructor(socket: Socket, options: KeepaliveOptions, nowMs: number) {
+    this.#socket = socket;
+    this.#options = options;
+    this.#openedMs = nowMs;
+    this.#quietSinceMs = nowMs;
+  }
+
+  /** 0: not known. */
+  get roundTripMs(): number {
+    return this.#roundTripMs ?? 0;
+  }
+
+  /** When the last byte came, as far as is known; 0: none did. */
+  heardMs(nowMs: number): number {
+    this.#look(nowMs);
+    return this.#heardMs;
+  }
+
+  /** A ping is unanswered for long, and nothing else came. The node may only be slow; what it says later still counts. */
+  isSuspect(nowMs: number): boolean {
+    this.#look(nowMs);
+    return this.#pingSentMs !== null && nowMs >= this.#pingSentMs + this.#options.suspectMs + this.#allowanceMs;
+  }
+
+  /** Something large is under way, or was a moment ago: what waits behind it says nothing of the node. */
+  isTransferring(nowMs: number): boolean {
+    this.#look(nowMs);
+    return nowMs < this.#transferMs + this.#options.pongTimeoutMs + this.#allowanceMs;
+  }
+
+  /** The node responded to a call while others were waiting for credit. */
+  backlogged(nowMs: number): void {
+    this.#backlogMs = nowMs;
+  }
+
+  opened(nowMs: number): void {
+    this.#openedMs = nowMs;
+    this.#heard(nowMs);
+  }
+
+  greeted(nowMs: number): void {
+    this.#greeted = true;
+    this.measured(nowMs - this.#openedMs);
+  }
+
+  measured(roundTripMs: number): void {
+    this.#roundTripMs = Math.min(this.#roundTripMs ?? Number.POSITIVE_INFINITY, roundTripMs);
+  }
+
+  /** A whole frame came. */
+  frame(bytes: number, nowMs: number): void {
+    this.#heardBytes = this.#frameEndBytes = this.#socket.heardBytes?.() ?? 0;
+    if (bytes >= largeBytes) this.#transferMs = nowMs;
+    this.#heard(nowMs);
+  }
+
+  beat(nowMs: number): Beat {
+    this.#look(nowMs);
+    if (nowMs > this.#checkDueMs + ownPauseMs && this.#checkDueMs > 0) {
+      this.#quietSinceMs = Math.max(this.#quietSinceMs, nowMs - ownPauseMs);
+      if (this.#pingSentMs !== null) this.#pingSentMs = nowMs;
+    }
+    const beat = this.#check(nowMs);
+    if (beat.kind !== 'dead') this.#checkDueMs = beat.untilMs;
+    return beat;
+  }
+
+  /** How much longer a pong may take than on a short, idle connection. */
+  get #allowanceMs(): number {
+    const isOverloaded = this.#heardMs < this.#backlogMs + overloadKeptMs;
+    return roundTrips * this.roundTripMs + (isOverloaded ? overloadPatienceMs : 0);
+  }
+
+  #check(nowMs: number): Beat {
+    const { openTimeoutMs, quietMs, idleMs, suspectMs, pongTimeoutMs } = this.#options;
+    if (!this.#greeted) {
+      const dueMs = this.#quietSinceMs + openTimeoutMs;
+      return nowMs < dueMs ? { kind: 'wait', untilMs: dueMs } : { kind: 'dead', detail: 'the handshake timed out' };
+    }
+    if (this.#pingSentMs !== null) {
+      const askedMs = this.#pingSentMs + this.#allowanceMs;
+      const dueMs = askedMs + pongTimeoutMs;
+      if (nowMs >= dueMs) return { kind: 'dead', detail: 'the node stopped responding' };
+      const suspectDueMs = askedMs + suspectMs;
+      return { kind: 'wait', untilMs: nowMs < suspectDueMs ? Math.min(dueMs, suspectDueMs) : dueMs };
+    }
+    const dueMs = this.#quietSinceMs + (this.awaiting ? quietMs : idleMs);
+    if (nowMs < dueMs) return { kind: 'wait', untilMs: dueMs };
+    this.#pingSentMs = nowMs;
+    return { kind: 'ping', untilMs: nowMs + this.#allowanceMs + Math.min(suspectMs, pongTimeoutMs) };
+  }
+
+  /** Parts of messages announce themselves by nothing but the counters of the socket. */
+  #look(nowMs: number): void {
+    const buffered = this.#socket.bufferedBytes();
+    const drained = buffered < this.#bufferedBytes;
+    this.#bufferedBytes = buffered;
+    if (buffered > 0) this.#transferMs = nowMs;
+    if (this.#socket.heardBytes === undefined) {
+      // What leaves makes room on a line that carries it away: all that can be seen here of a large write.
+      if (drained) this.#heard(nowMs);
+      return;
+    }
+    const bytes = this.#socket.heardBytes();
+    if (bytes === this.#heardBytes) return;
+    this.#heardBytes = bytes;
+    if (bytes - this.#frameEndBytes >= largeBytes) this.#transferMs = nowMs;
+    this.#heard(nowMs);
+  }
+
+  #heard(nowMs: number): void {
+    this.#heardMs = nowMs;
+    this.#quietSinceMs = nowMs;
+    this.#pingSentMs = null;
+  }
+}

@@ -1,0 +1,327 @@
+import {
+  decodeServerFrame,
+  encodeFrame,
+  ProtocolError,
+  knowsAddedFields,
+  knowsLaterTypes,
+  protocolVersion,
+  type ClientMessage,
+  type ErrorCode,
+  type GoodbyeMessage,
+  type PingMessage,
+  type RequestId,
+  type RequestMessage,
+  type ServerMessage,
+  type WelcomeMessage,
+} from '@skerry/protocol';
+import type { Host, Socket } from '../host.ts';
+import { Keepalive, type KeepaliveOptions } from './keepalive.ts';
+
+export interface LinkOptions extends KeepaliveOptions {
+  /** Shared by all links of a client. The first welcome names it if the caller did not. */
+  readonly cluster: { name: string | null };
+  /** Begins with a frame for each request and a ping behind it, so that it can be told which one a node refuses. */
+  readonly careful?: boolean;
+}
+
+export interface LinkListener {
+  readonly onWelcome: (welcome: WelcomeMessage) => void;
+  /** Everything of one frame but welcome, goodbye and pong. */
+  readonly onMessages: (messages: readonly ServerMessage[]) => void;
+  /** Once; nothing comes after it. */
+  readonly onDown: (reason: LinkEnd) => void;
+}
+
+export interface LinkEnd {
+  readonly goodbye: GoodbyeMessage | null;
+  readonly detail: string;
+  /** The node could not read a frame. It would not another time either. */
+  readonly refused: boolean;
+  /** The request that was in that frame, where that is known. */
+  readonly refusedRequest: RequestId | null;
+  /** This side hung up because nothing came; otherwise the far side or the system ended it. */
+  readonly silent: boolean;
+}
+
+/** A frame is cut when it has grown to about this, so that one turn's requests do not exceed the server's limit. */
+const frameTargetBytes = 512 * 1_024;
+/**
+ * A frame of nothing but reads of local views goes when it has so many: the node answers them while this side makes the
+ * next ones. Whatever costs a round between the nodes is better sent together.
+ */
+const localReadsPerFrame = 64;
+
+const measureEveryMs = 1_000;
+/** For so long after the welcome each request goes by itself, where the one before was refused. */
+const carefulMs = 5_000;
+/** What a WebSocket is closed with that a node could not read: RFC 6455, section 7.4.1. */
+const refusalCloseCode = /^100[2379]\b/;
+const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAME', 'FRAME_TOO_LARGE']);
+
+/** One connection to one node: greeting, frames per turn, liveness. It ends once and is not used again. */
+export class Link {
+  /** The request fields that the node accepts beyond those of 0.2. */
+  features: ReadonlySet<string> = new Set();
+  readonly url: string;
+  readonly #host: Host;
+  readonly #options: LinkOptions;
+  readonly #listener: LinkListener;
+  readonly #socket: Socket;
+  #welcome: WelcomeMessage | null = null;
+  #welcomedMs = 0;
+  #goodbye: GoodbyeMessage | null = null;
+  #down = false;
+  #queue: ClientMessage[] = [];
+  #queueBytes = 0;
+  /** Messages of the queue that read local views. */
+  #localReads = 0;
+  #flushPlanned = false;
+  readonly #keepalive: Keepalive;
+  #nonce = 0;
+  /** When a ping goes with whatever is sent: the node may have been busy when it said welcome, and look far. */
+  #measureDueMs = 0;
+  /** Requests that were sent alone, by the nonce of the ping behind each. A pong proves that the node read the request. */
+  readonly #unread = new Map<number, RequestId>();
+  readonly #pings = new Map<number, { readonly sentMs: number; readonly done: (roundTripMs: number) => void }>();
+
+  constructor(url: string, { host, options, listener }: { host: Host; options: LinkOptions; listener: LinkListener }) {
+    this.url = url;
+    this.#host = host;
+    this.#options = options;
+    this.#listener = listener;
+    this.#socket = host.openSocket(url, {
+      onOpen: () => {
+        if (this.#down) return;
+        this.#keepalive.opened(host.nowMs());
+        this.#socket.send(
+          encodeFrame([
+            { kind: 'hello', protocolVersion, cluster: options.cluster.name },
+            knowsLaterTypes,
+            knowsAddedFields,
+          ]),
+        );
+      },
+      onFrame: (bytes) => {
+        this.#receive(bytes);
+      },
+      onClose: (detail) => {
+        if (refusalCloseCode.test(detail)) {
+          const code = detail.startsWith('1009') ? 'FRAME_TOO_LARGE' : 'MALFORMED_FRAME';
+          this.#goodbye ??= { kind: 'goodbye', code, detail };
+        }
+        this.#end(detail);
+      },
+    });
+    this.#keepalive = new Keepalive(this.#socket, options, host.nowMs());
+  }
+
+  get welcome(): WelcomeMessage | null {
+    return this.#down ? null : this.#welcome;
+  }
+
+  /** The node's time by its welcome and what has passed since on this side's clock, whole milliseconds. */
+  serverNowMs(nowMs: number): number {
+    return Math.floor((this.#welcome?.nowMs ?? 0) + nowMs - this.#welcomedMs);
+  }
+
+  /** Answers are awaited, so silence is suspicious early. */
+  get awaiting(): boolean {
+    return this.#keepalive.awaiting;
+  }
+
+  set awaiting(awaiting: boolean) {
+    this.#keepalive.awaiting = awaiting;
+  }
+
+  /** Of a ping or a greeting, the least that was seen; 0: not known. */
+  get roundTripMs(): number {
+    return this.#keepalive.roundTripMs;
+  }
+
+  /** Nothing is seen of a message until it is complete. */
+  get isShortSighted(): boolean {
+    return this.#socket.heardBytes === undefined;
+  }
+
+  /** When the last byte came, of whatever; 0: none did. */
+  get heardMs(): number {
+    return this.#keepalive.heardMs(this.#host.nowMs());
+  }
+
+  /** A ping is unanswered for long. The node may only be slow; what it says later still counts. */
+  isSuspect(nowMs: number): boolean {
+    return !this.#down && this.#keepalive.isSuspect(nowMs);
+  }
+
+  /** Something large is under way, either way: that an answer is late says nothing of the node. */
+  isTransferring(nowMs: number): boolean {
+    return !this.#down && this.#keepalive.isTransferring(nowMs);
+  }
+
+  /** See {@link Keepalive.backlogged}. */
+  backlogged(nowMs: number): void {
+    this.#keepalive.backlogged(nowMs);
+  }
+
+  /** Queued until the end of the turn; all messages of a turn travel together, or in a few frames where that is better. */
+  send(message: ClientMessage, estimateBytes: number): void {
+    if (this.#down) return;
+    if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
+    // One request may have as much as a frame: what came before it goes by itself.
+    if (this.#queueBytes + estimateBytes > frameTargetBytes) this.#flush();
+    this.#queue.push(message);
+    this.#queueBytes += estimateBytes;
+    if (isLocalRead(message)) this.#localReads++;
+    const isEnough = this.#localReads >= localReadsPerFrame && this.#localReads === this.#queue.length;
+    if (isEnough || this.#queueBytes >= frameTargetBytes) {
+      this.#flush();
+      return;
+    }
+    if (this.#flushPlanned) return;
+    this.#flushPlanned = true;
+    this.#host.endOfTurn(this.#flushAsPlanned);
+  }
+
+  #sendAlone(message: RequestMessage): void {
+    this.#flush();
+    this.#queue.push(message);
+    this.#flush();
+    const nonce = this.#ping(() => {});
+    this.#unread.set(nonce, message.requestId);
+    this.#flush();
+  }
+
+  readonly #flushAsPlanned = (): void => {
+    this.#flushPlanned = false;
+    this.#flush();
+  };
+
+  /** `done` is told the round trip of a ping; never, when the connection ends before. Milliseconds. */
+  measure(done: (roundTripMs: number) => void): void {
+    this.#ping(done);
+  }
+
+  close(detail: string): void {
+    if (this.#down) return;
+    this.#flush();
+    this.#end(detail);
+  }
+
+  /** Liveness; returns when to call it again. */
+  tick(nowMs: number): number {
+    if (this.#down) return Number.POSITIVE_INFINITY;
+    const beat = this.#keepalive.beat(nowMs);
+    if (beat.kind === 'dead') {
+      this.#end(beat.detail, true);
+      return Number.POSITIVE_INFINITY;
+    }
+    if (beat.kind === 'ping') this.#ping(() => {});
+    return beat.untilMs;
+  }
+
+  get #isCareful(): boolean {
+    return this.#options.careful === true && this.#host.nowMs() < this.#welcomedMs + carefulMs;
+  }
+
+  #ping(done: (roundTripMs: number) => void): number {
+    const ping = this.#newPing(done);
+    this.send(ping, 8);
+    return ping.nonce;
+  }
+
+  #newPing(done: (roundTripMs: number) => void): PingMessage {
+    this.#nonce = (this.#nonce + 1) >>> 0;
+    this.#pings.set(this.#nonce, { sentMs: this.#host.nowMs(), done });
+    return { kind: 'ping', nonce: this.#nonce };
+  }
+
+  #ponged(nonce: number): void {
+    const ping = this.#pings.get(nonce);
+    if (ping === undefined) return;
+    this.#pings.delete(nonce);
+    this.#unread.delete(nonce);
+    const roundTripMs = this.#host.nowMs() - ping.sentMs;
+    this.#keepalive.measured(roundTripMs);
+    ping.done(roundTripMs);
+  }
+
+  #flush(): void {
+    if (this.#queue.length === 0 || this.#down) return;
+    const nowMs = this.#host.nowMs();
+    if (this.#welcome !== null && nowMs >= this.#measureDueMs && this.#pings.size === 0) {
+      this.#measureDueMs = nowMs + measureEveryMs;
+      this.#queue.push(this.#newPing(() => {}));
+    }
+    const messages = this.#queue;
+    this.#queue = [];
+    this.#queueBytes = 0;
+    this.#localReads = 0;
+    this.#socket.send(encodeFrame(messages));
+  }
+
+  #receive(bytes: Uint8Array): void {
+    if (this.#down) return;
+    this.#keepalive.frame(bytes.length, this.#host.nowMs());
+    let messages: readonly ServerMessage[];
+    try {
+      messages = decodeServerFrame(bytes);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#end(error.message);
+      return;
+    }
+    // The listener sends requests as soon as it hears of the welcome, which precedes the features in its frame.
+    for (const message of messages) if (message.kind === 'features') this.features = new Set(message.features);
+    const rest: ServerMessage[] = [];
+    for (const message of messages) {
+      if (message.kind === 'welcome') this.#greet(message);
+      else if (message.kind === 'goodbye') this.#goodbye = message;
+      else if (message.kind === 'pong') this.#ponged(message.nonce);
+      else rest.push(message);
+    }
+    if (rest.length > 0 && !this.#down) this.#listener.onMessages(rest);
+    if (this.#goodbye !== null) this.#end(this.#goodbye.detail);
+  }
+
+  #greet(welcome: WelcomeMessage): void {
+    if (welcome.protocolVersion !== protocolVersion) {
+      this.#goodbye = {
+        kind: 'goodbye',
+        code: 'PROTOCOL_VERSION',
+        detail: `the node uses protocol version ${welcome.protocolVersion}, but this client uses ${protocolVersion}`,
+      };
+      return;
+    }
+    // Another cluster may listen at an address that a node advertises.
+    this.#options.cluster.name ??= welcome.cluster;
+    if (welcome.cluster !== this.#options.cluster.name) {
+      this.#goodbye = {
+        kind: 'goodbye',
+        code: 'WRONG_CLUSTER',
+        detail: `the node belongs to cluster ${welcome.cluster}`,
+      };
+      return;
+    }
+    if (this.#welcome !== null) return;
+    this.#welcome = welcome;
+    this.#welcomedMs = this.#host.nowMs();
+    this.#keepalive.greeted(this.#welcomedMs);
+    this.#measureDueMs = this.#welcomedMs + measureEveryMs;
+    this.#listener.onWelcome(welcome);
+  }
+
+  #end(detail: string, silent = false): void {
+    if (this.#down) return;
+    this.#down = true;
+    this.#socket.close();
+    const refused = this.#goodbye !== null && refusalCodes.has(this.#goodbye.code);
+    const [refusedRequest = null] = refused ? this.#unread.values() : [];
+    this.#listener.onDown({ goodbye: this.#goodbye, detail, refused, refusedRequest, silent });
+  }
+}
+
+function isLocalRead(message: ClientMessage): boolean {
+  if (message.kind !== 'request') return false;
+  const { operation } = message;
+  return (operation.kind === 'get' || operation.kind === 'read') && !operation.consistent;
+}

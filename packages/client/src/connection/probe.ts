@@ -1,0 +1,68 @@
+import type { WelcomeMessage } from '@skerry/protocol';
+import type { Host } from '../host.ts';
+import { Link, type LinkOptions } from './link.ts';
+
+export interface Probed {
+  readonly welcome: WelcomeMessage;
+  /** The least of the pings after the greeting. */
+  readonly roundTripMs: number;
+  /** The most of them. */
+  readonly slowestMs: number;
+}
+
+/**
+ * Greets a node, pings it (once, unless told), and hangs up. `done` is told once; null: no welcome, or then no pong, within
+ * `openTimeoutMs`. Returns what cancels it.
+ */
+export function probe(
+  {
+    host,
+    url,
+    options,
+    pings = 1,
+  }: { readonly host: Host; readonly url: string; readonly options: LinkOptions; readonly pings?: number },
+  done: (probed: Probed | null) => void,
+): () => void {
+  let ended = false;
+  const end = (probed: Probed | null): void => {
+    if (ended) return;
+    ended = true;
+    cancelTimer();
+    link.close('measured');
+    done(probed);
+  };
+  const startTimer = (): (() => void) =>
+    host.setTimer(options.openTimeoutMs, () => {
+      end(null);
+    });
+  let cancelTimer = startTimer();
+  const link = new Link(url, {
+    host,
+    options,
+    listener: {
+      onWelcome: (welcome) => {
+        const ping = (left: number, leastMs: number, mostMs: number): void => {
+          cancelTimer();
+          cancelTimer = startTimer();
+          link.measure((took) => {
+            const roundTripMs = Math.min(leastMs, took);
+            const slowestMs = Math.max(mostMs, took);
+            if (left > 1) ping(left - 1, roundTripMs, slowestMs);
+            else end({ welcome, roundTripMs, slowestMs });
+          });
+        };
+        ping(pings, Number.POSITIVE_INFINITY, 0);
+      },
+      onMessages: () => {},
+      onDown: () => {
+        end(null);
+      },
+    },
+  });
+  return () => {
+    if (ended) return;
+    ended = true;
+    cancelTimer();
+    link.close('not needed');
+  };
+}

@@ -1,0 +1,62 @@
+import { compareBytes } from '@skerry/base';
+import { checkKinds } from '../arguments.ts';
+import { textOrBytes, viewOf, Handle, type TypedCalls } from './typed.ts';
+import type {
+  Followed,
+  FollowOptions,
+  Form,
+  ReadOptions,
+  Response,
+  UpdateOptions,
+  ValueOf,
+  WriteResponse,
+} from '../types.ts';
+import { responseOf, toBytes } from '../values.ts';
+
+/** An add-wins set: if an element is added and removed concurrently, it stays in the set. */
+export class SetOf<F extends Form> extends Handle<'set'> {
+  readonly #form: F;
+
+  constructor(calls: TypedCalls, key: string, form: F) {
+    super(calls, key, 'set');
+    checkKinds({ as: form });
+    this.#form = form;
+  }
+
+  /** Adds an element, creating the set if it does not exist. */
+  add(element: string | Uint8Array, options: UpdateOptions = {}): Promise<WriteResponse> {
+    return this.#change('add', element, options);
+  }
+
+  /** Removes an element. A concurrent add of the same element wins over this call. */
+  remove(element: string | Uint8Array, options: UpdateOptions = {}): Promise<WriteResponse> {
+    return this.#change('remove', element, options);
+  }
+
+  /**
+   * Checks whether the set contains the element, by reading the whole set. `value` is false if the key does not exist,
+   * and null only if `valid` is false.
+   */
+  async has(element: string | Uint8Array, options: ReadOptions = {}): Promise<Response<boolean>> {
+    const bytes = toBytes(element, 'element');
+    const answer = await this.read(options);
+    const elements = viewOf(answer, 'set')?.elements ?? [];
+    return responseOf(answer, answer.valid ? elements.some((each) => compareBytes(each, bytes) === 0) : null);
+  }
+
+  /** Reads all elements, sorted by their bytes. `value` is null if the key does not exist. */
+  async values(options: ReadOptions = {}): Promise<Response<readonly ValueOf<F>[]>> {
+    const answer = await this.read(options);
+    return responseOf(answer, viewOf(answer, 'set')?.elements.map(textOrBytes(this.#form)) ?? null);
+  }
+
+  /** Yields all elements now, and again after each change. */
+  watch(options: FollowOptions = {}): AsyncGenerator<Followed<readonly ValueOf<F>[]>, void, undefined> {
+    return this.follow(options, ({ elements }) => elements.map(textOrBytes(this.#form)));
+  }
+
+  async #change(action: 'add' | 'remove', given: string | Uint8Array, options: UpdateOptions): Promise<WriteResponse> {
+    const element = toBytes(given, 'element');
+    return responseOf<never>(await this.update({ type: 'set', action, element }, options), null);
+  }
+}

@@ -1,0 +1,50 @@
+import { BoundedCounter } from './bounded-counter.ts';
+import { Counter } from './counter.ts';
+import { Flag } from './flag.ts';
+import { Multi } from './multi.ts';
+import { SetOf } from './set-of.ts';
+import type { TypedCalls } from './typed.ts';
+import type { Form } from '../types.ts';
+import { checkKey } from '../values.ts';
+
+export { BoundedCounter, type Left } from './bounded-counter.ts';
+export { Counter } from './counter.ts';
+export { Flag } from './flag.ts';
+export { Multi, type Concurrent, type MultiResponse, type MultiSetOptions } from './multi.ts';
+export { SetOf } from './set-of.ts';
+
+/**
+ * The client's handles to the CRDT value types. Calls on a handle reject with `WRONG_TYPE` if the key holds a different
+ * type.
+ */
+export abstract class TypedValues {
+  protected abstract readonly typed: TypedCalls;
+
+  /** Returns a handle to the counter at `key`. Concurrent additions are summed. */
+  counter(key: string): Counter {
+    return new Counter(this.typed, checkKey(key), 'counter');
+  }
+
+  /** Returns a handle to the bounded counter at `key`, which never drops below 0, even across regions. */
+  boundedCounter(key: string): BoundedCounter {
+    return new BoundedCounter(this.typed, checkKey(key), 'boundedCounter');
+  }
+
+  /**
+   * Returns a handle to the set at `key`. An add wins over a concurrent remove. Elements are returned as strings, or as
+   * bytes with `as: 'bytes'`. To write a plain value, use `set()`.
+   */
+  setOf<F extends Form = 'text'>(key: string, { as = 'text' as F }: { readonly as?: F } = {}): SetOf<F> {
+    return new SetOf(this.typed, checkKey(key), as);
+  }
+
+  /** Returns a handle to the flag at `key`. An enable wins over a concurrent disable. */
+  flag(key: string): Flag {
+    return new Flag(this.typed, checkKey(key), 'flag');
+  }
+
+  /** Returns a handle to the multi-value register at `key`, which keeps all concurrently written values. */
+  multi<F extends Form = 'text'>(key: string, { as = 'text' as F }: { readonly as?: F } = {}): Multi<F> {
+    return new Multi(this.typed, checkKey(key), as);
+  }
+}

@@ -1,0 +1,137 @@
+import type { Linked, LinkedList, RegionId } from '@skerry/base';
+import type {
+  After,
+  Answer,
+  Causality,
+  ControlOperation,
+  Operation,
+  RegionCount,
+  RequestMessage,
+} from '@skerry/protocol';
+import type { Call, Settlement } from './call.ts';
+import type { SkerryError } from '../errors.ts';
+import type { Session } from '../session/session.ts';
+import type { Route } from './route.ts';
+import type { Pipeline, SendQueue } from './send-queue.ts';
+import type { Traits } from './traits.ts';
+
+export interface CallRequest extends Traits {
+  readonly operation: Operation | ControlOperation;
+  /** The only region that can respond, for a ticket, receipt or lease. Null means any region. */
+  readonly region: RegionId | null;
+  readonly timeoutMs: number | null;
+  /** How many regions the call waits for; absent: only the one that serves it. */
+  readonly regions?: RegionCount | undefined;
+  /** The node's admission queue whose credit the call uses; null if it needs none. */
+  readonly queue: number | null;
+  /** How long a read waits for what the session has seen elsewhere; null: as long as seems worth it. */
+  readonly catchUpMs: number | null;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>> {
+  readonly settlement: S;
+  /** Present on an undecided write that is resolvable. */
+  readonly ticket: string | null;
+  /** The region that responded, if any did. */
+  readonly region: RegionId | null;
+  /** The answer may be older than what the session has seen elsewhere. */
+  readonly behind: boolean;
+  /** When the call was first sent, if it was. */
+  readonly sentMs: number | null;
+}
+
+/** A long-lived request with many responses. It is sent again on every new connection. */
+export interface Stream {
+  /** As it is to be asked of a node of `region`. */
+  readonly operation: (region: RegionId) => ControlOperation;
+  /** The partition that the answers show; null: all. */
+  readonly partition: number | null;
+  /** True if the stream never fails over. */
+  readonly staysHome: boolean;
+  readonly onAnswer: (answer: Answer) => void;
+  readonly onClosed: (error: SkerryError) => void;
+}
+
+type Settle = (result: CallResult<Settlement>) => void;
+
+interface Attempt {
+  readonly timeoutMs: number | null;
+  readonly retry: boolean;
+  readonly after: After | Causality | null;
+}
+
+/** An open call. It can move between the dispatchers of different regions. */
+export class CallEntry implements Linked<CallEntry> {
+  request: CallRequest;
+  readonly call: Call;
+  readonly #settle: Settle;
+  #unwatchSignal: (() => void) | null = null;
+  list: LinkedList<CallEntry> | null = null;
+  previous: CallEntry | null = null;
+  next: CallEntry | null = null;
+  /** The dispatcher that has the call now. */
+  owner: { readonly stop: (entry: CallEntry, code: 'ABORTED' | 'CLOSED') => void } | null = null;
+  id: { readonly session: Session; readonly sequence: number } | null = null;
+  requestId: number | null = null;
+  sentMs = 0;
+  firstSentMs: number | null = null;
+  /** Null if the call needs no credit. */
+  queue: SendQueue<CallEntry> | null = null;
+  /** Since when the call has waited in its queue; null if it is not waiting there. */
+  queuedMs: number | null = null;
+  /** The pipeline and route of the last attempt. */
+  pipeline: Pipeline | null = null;
+  route: Route | null = null;
+  wakeMs: number = Number.POSITIVE_INFINITY;
+  /** After the region refused a renewed session, the call waits until this time or the next welcome. */
+  heldUntilMs = 0;
+  /** What the last attempt asked the node to wait for, if anything. */
+  awaited: After['partitions'] | null = null;
+  /** What a node of 0.2 may have lacked in the last attempt, without being asked to wait for it. */
+  unchecked: After['partitions'] | null = null;
+
+  constructor(request: CallRequest, call: Call, settle: Settle) {
+    this.request = request;
+    this.call = call;
+    this.#settle = settle;
+  }
+
+  /** Lets the caller's signal stop the call. */
+  watchSignal(signal: AbortSignal): void {
+    const onAbort = (): void => {
+      this.owner?.stop(this, 'ABORTED');
+    };
+    signal.addEventListener('abort', onAbort, { once: true });
+    this.#unwatchSignal = () => {
+      signal.removeEventListener('abort', onAbort);
+    };
+  }
+
+  /** An attempt, as it goes on the wire. */
+  message(requestId: number, { timeoutMs, retry, after }: Attempt): RequestMessage {
+    const { operation, partition } = this.request;
+    if (this.id !== null) {
+      const id = this.id.session.writeId(partition ?? 0, this.id.sequence, retry);
+      if (after === null) return { kind: 'request', requestId, operation, id, timeoutMs };
+      return { kind: 'request', requestId, operation, id, timeoutMs, after };
+    }
+    if (after === null) return { kind: 'request', requestId, operation, timeoutMs };
+    return { kind: 'request', requestId, operation, timeoutMs, after };
+  }
+
+  settle(result: CallResult<Settlement>): void {
+    this.#unwatchSignal?.();
+    this.#settle(result);
+  }
+}
+
+export interface StreamEntry {
+  readonly stream: Stream;
+  requestId: number | null;
+  route: Route | null;
+  /** What the node may have lacked when the watch was sent, without being asked to wait for it. */
+  unchecked: After['partitions'];
+  /** The node marked its latest batch `behind`. */
+  isBehind: boolean;
+}

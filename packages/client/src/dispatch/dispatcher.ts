@@ -1,0 +1,492 @@
+import { LinkedList, unreachable, type RegionId } from '@skerry/base';
+import { type Answer, type MembersMessage, type ServerMessage, type WelcomeMessage } from '@skerry/protocol';
+import { Alarm, graceMs } from '../alarm.ts';
+import { isOfNode, type CallAction, type Greeting, type Settlement } from './call.ts';
+import { afterOf, noteAnswer } from '../session/after.ts';
+import { isOld, OldNodes } from '../session/old-nodes.ts';
+import { Connector } from '../connection/connector.ts';
+import type { Host } from '../host.ts';
+import type { DispatcherListener, DispatcherOptions, DispatcherParts } from './options.ts';
+import type { Link, LinkEnd } from '../connection/link.ts';
+import { RouteHealth } from './route-health.ts';
+import { OpenCalls } from './open-calls.ts';
+import { responseMsMax } from './send-queue.ts';
+import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
+import { refusalOfFeatures, withAddedFields } from './node-features.ts';
+import { refusalOfSize } from '../sizes.ts';
+import { Streams } from '../operations/streams.ts';
+import type { Route } from './route.ts';
+import { Routes } from './routes.ts';
+import { WriteIds } from './write-ids.ts';
+
+/** Sends the calls of one region, and passes responses, timeouts and lost connections to their state machines. */
+export class Dispatcher {
+  readonly #host: Host;
+  readonly #options: DispatcherOptions;
+  readonly #listener: DispatcherListener<Dispatcher>;
+  readonly #connector: Connector;
+  readonly #routes: Routes;
+  readonly #calls = new LinkedList<CallEntry>();
+  readonly #open: OpenCalls;
+  readonly #streams: Streams;
+  readonly #oldNodes: OldNodes;
+  #region: RegionId | null;
+  readonly #health: RouteHealth;
+  readonly #alarm: Alarm;
+  #wanted = false;
+  /** When the last use ended. */
+  #unusedMs = 0;
+  #wasInTrouble = true;
+  #closed = false;
+  readonly #writeIds: WriteIds;
+  welcome: WelcomeMessage | null = null;
+
+  constructor(host: Host, options: DispatcherOptions, parts: DispatcherParts<Dispatcher>) {
+    const { region, urls, roundTripMs, token, listener } = parts;
+    this.#host = host;
+    this.#options = options;
+    this.#listener = listener;
+    this.#region = region;
+    this.#writeIds = new WriteIds(host);
+    this.#routes = new Routes({
+      host,
+      options,
+      token,
+      link: () => this.#connector.current,
+      urls: () => urls(this.#region),
+      listener: {
+        onMessages: (route, messages) => this.#receive(route, messages),
+        onLost: (route, partition) => {
+          this.#sendAgain(this.#open.takeAll(route, partition === null ? null : (group) => group === partition));
+          this.#advanceAll();
+        },
+      },
+    });
+    this.#open = new OpenCalls(this.#routes);
+    const { main } = this.#routes;
+    this.#oldNodes = new OldNodes(host, main, {
+      take: (entry) => this.take(entry),
+      advanceAll: () => this.#advanceAll(),
+    });
+    this.#streams = new Streams(host, {
+      open: this.#open,
+      main,
+      oldNodes: this.#oldNodes,
+      catchUpMs: options.catchUpMs,
+    });
+    this.#alarm = new Alarm(host, () => this.#sweep());
+    const addresses = {
+      region: () => this.#region,
+      urls: () => urls(this.#region),
+      roundTripMs: () => (this.#region === null ? null : roundTripMs(this.#region)),
+    };
+    this.#connector = new Connector(addresses, {
+      host,
+      options,
+      listener: {
+        onUp: (link, welcome) => this.#up(link, welcome),
+        onMessages: (_, messages) => this.#receive(this.#routes.main, messages),
+        onDown: (_, end) => this.#down(end),
+        onFailure: (end, url) => {
+          listener.onFailure(this, end, url);
+          this.#alarm.at(0);
+        },
+        onUnauthenticated: (detail) => {
+          for (const entry of this.#calls.all()) this.#apply(entry, entry.call.refuse('UNAUTHENTICATED', detail));
+          this.#streams.fail({ kind: 'error', code: 'UNAUTHENTICATED', detail });
+        },
+        onForeign: listener.onForeign,
+      },
+    });
+    const onDial = (): void => this.#alarm.at(0);
+    this.#health = new RouteHealth(options.stallMs, { routes: this.#routes, connector: this.#connector, onDial });
+  }
+
+  /** Null before the first connection. */
+  get region(): RegionId | null {
+    return this.#region;
+  }
+
+  get endpoint(): string | null {
+    return this.#connector.current?.url ?? null;
+  }
+
+  get isUp(): boolean {
+    return this.#connector.current !== null;
+  }
+
+  /** When any node of the region last sent a byte, or 0 if none has. */
+  get heardMs(): number {
+    return Math.max(this.#connector.heardMs, this.#routes.leaders.heardMs);
+  }
+
+  /** All partitions have leaders, as far as the node that is connected knows. */
+  get hasLeaders(): boolean {
+    return this.isUp && this.welcome?.leaders.every((leader) => leader !== null) === true;
+  }
+
+  /** True if any call could fail over to another region. */
+  get hasMovableCalls(): boolean {
+    for (const { request } of this.#calls.all()) if (request.region === null) return true;
+    return false;
+  }
+
+  get isInTrouble(): boolean {
+    return this.#connector.isInTrouble(this.#host.nowMs());
+  }
+
+  get hasTriedAll(): boolean {
+    return this.#connector.hasTriedAll(this.#host.nowMs());
+  }
+
+  /** Connects, and stays connected until this is set to false and nothing is open any more. */
+  set wanted(wanted: boolean) {
+    if (wanted === this.#wanted) return;
+    this.#wanted = wanted;
+    this.#unusedMs = this.#host.nowMs();
+    if (wanted) this.#connector.wake();
+    this.#alarm.at(0);
+  }
+
+  measure(done: (roundTripMs: number) => void): void {
+    this.#connector.current?.measure(done);
+  }
+
+  /** Switches to another node, if there is one. */
+  moveOn(): void {
+    this.#health.switchNode();
+  }
+
+  rejectsOnArrival(request: CallRequest): boolean {
+    return this.#open.rejectsOnArrival(request);
+  }
+
+  take(entry: CallEntry, nowMs: number = this.#host.nowMs()): void {
+    entry.owner = this;
+    this.#calls.add(entry);
+    this.#connector.wake();
+    if (!this.isUp) this.#alarm.at(0);
+    this.#advance(entry, nowMs);
+  }
+
+  stop(entry: CallEntry, code: 'ABORTED' | 'CLOSED'): void {
+    this.#apply(entry, entry.call.stop(code));
+  }
+
+  open(entry: StreamEntry): void {
+    this.#streams.add(entry);
+    this.#connector.wake();
+    if (!this.isUp) this.#alarm.at(0);
+    this.#streams.send(entry, this.#connector.current);
+  }
+
+  /** Restarts a stream after a temporary error. Returns false if another region has the stream. */
+  reopen(entry: StreamEntry): boolean {
+    return this.#streams.resend(entry, this.#connector.current);
+  }
+
+  /** Returns false if another region has the stream. */
+  endStream(entry: StreamEntry): boolean {
+    const isHere = this.#streams.delete(entry);
+    if (isHere) this.#cancel(entry);
+    return isHere;
+  }
+
+  /**
+   * Removes and returns what another region can serve. If this region is `lost`, writes that it may have applied end as undecided.
+   * Otherwise the calls that were sent finish here. `follows` is given when the home region is replaced, and selects its calls that move.
+   */
+  evacuate(lost: boolean, follows?: (request: CallRequest) => boolean): { calls: CallEntry[]; streams: StreamEntry[] } {
+    const nowMs = this.#host.nowMs();
+    const calls: CallEntry[] = [];
+    for (const entry of this.#calls.all()) {
+      if (entry.request.region !== null && follows?.(entry.request) !== true) continue;
+      if (!lost && (entry.requestId !== null || entry.call.mayBeApplied)) continue;
+      const action = entry.call.regionLost(nowMs);
+      if (action.kind === 'settle') {
+        this.#apply(entry, action);
+        continue;
+      }
+      this.#cancel(entry);
+      this.#open.dequeue(entry);
+      this.#calls.remove(entry);
+      calls.push(entry);
+    }
+    const streams = this.#streams.movable(follows !== undefined);
+    for (const entry of streams) this.endStream(entry);
+    if (lost) this.#unusedMs = Number.NEGATIVE_INFINITY;
+    this.#alarm.at(0);
+    return { calls, streams };
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    for (const entry of this.#calls.all()) this.stop(entry, 'CLOSED');
+    this.#streams.clear();
+    this.#writeIds.close(this.#connector.current, () => this.#open.unusedId());
+    this.#closed = true;
+    this.#alarm.stop();
+    this.#rest('closed');
+  }
+
+  /** Sends the call if it may be sent now. `isDequeued` means that its queue has just released it. */
+  #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
+    if (this.#connector.current?.welcome == null || this.#oldNodes.holds(entry))
+      return this.#apply(entry, entry.call.tick(nowMs));
+    if (nowMs < entry.heldUntilMs) {
+      const action = entry.call.tick(nowMs);
+      if (action.kind !== 'wait') return this.#apply(entry, action);
+      return this.#apply(entry, { kind: 'wait', untilMs: Math.min(action.untilMs, entry.heldUntilMs) });
+    }
+    if (!isDequeued && !this.#open.maySend(entry, nowMs)) {
+      this.#alarm.at(nowMs + responseMsMax);
+      return this.#apply(entry, entry.call.tick(nowMs));
+    }
+    this.#writeIds.refresh(entry);
+    this.#apply(entry, entry.call.ready(nowMs), nowMs);
+  }
+
+  #advanceAll(): void {
+    const nowMs = this.#host.nowMs();
+    for (const entry of this.#calls.all()) this.#advance(entry, nowMs);
+  }
+
+  /** Sends the queued calls that have credit now, and rejects those that have waited too long. */
+  #drain(nowMs: number): void {
+    this.#open.drain(nowMs, (entry, isRejected) => {
+      if (isRejected) this.#apply(entry, entry.call.rejected(nowMs));
+      else this.#advance(entry, nowMs, true);
+    });
+  }
+
+  #apply(entry: CallEntry, action: CallAction, nowMs?: number): void {
+    switch (action.kind) {
+      case 'wait':
+        entry.wakeMs = action.untilMs;
+        if (entry.requestId !== null && !entry.request.patient)
+          entry.wakeMs = Math.min(entry.wakeMs, this.#health.dueMs(entry.sentMs, nowMs ?? this.#host.nowMs()));
+        return this.#alarm.at(entry.wakeMs);
+      case 'send':
+        return this.#send(entry, action, nowMs ?? this.#host.nowMs());
+      case 'renew':
+        return this.#renew(entry, action.greeting);
+      case 'settle':
+        return this.#settle(entry, action.settlement);
+      default:
+        unreachable(action);
+    }
+  }
+
+  #renew(entry: CallEntry, greeting: Greeting): void {
+    this.#writeIds.renew(entry, greeting);
+    if (greeting === 'last') this.#advance(entry, this.#host.nowMs());
+    else this.#greetAgain(entry, greeting);
+  }
+
+  /** `entry` waits for the new connection. */
+  #greetAgain(entry: CallEntry | null, whom: 'again' | 'elsewhere'): void {
+    const nowMs = this.#host.nowMs();
+    this.#connector.greetAgain(whom);
+    this.#alarm.at(nowMs);
+    if (entry === null) return;
+    entry.heldUntilMs = nowMs + this.#options.openTimeoutMs;
+    this.#advance(entry, nowMs);
+  }
+
+  #send(entry: CallEntry, action: { timeoutMs: number | null; retry: boolean }, nowMs: number): void {
+    const route = this.#open.routeOf(entry);
+    const link = route.link as Link;
+    const { request } = entry;
+    const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits) ?? refusalOfFeatures(request, link);
+    if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail));
+    if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
+    const requestId = this.#open.add(entry, nowMs);
+    const after = afterOf(request, route.views, this.#options.catchUpMs);
+    const attempt = { timeoutMs: action.timeoutMs, retry: action.retry, after };
+    entry.awaited = after?.partitions ?? null;
+    entry.unchecked = null;
+    const sent =
+      after !== null && isOld(link)
+        ? { ...attempt, ...this.#oldNodes.attempt(entry, after, action.timeoutMs) }
+        : attempt;
+    link.send(withAddedFields(entry.message(requestId, sent), request, link), request.bytes);
+    this.#alarm.at(nowMs + this.#options.quietMs);
+    this.#apply(entry, entry.call.tick(nowMs), nowMs);
+  }
+
+  #settle(entry: CallEntry, settlement: Settlement): void {
+    const { views } = entry.route ?? this.#routes.main;
+    this.#cancel(entry);
+    this.#open.dequeue(entry);
+    this.#calls.remove(entry);
+    const ticket = this.#writeIds.finish(entry, settlement);
+    const answered = settlement.kind === 'answer';
+    if (answered) noteAnswer(entry, settlement.answer, views);
+    entry.settle({
+      settlement,
+      ticket,
+      region: isOfNode(settlement) ? this.#region : null,
+      behind: answered && ('behind' in settlement.answer || this.#oldNodes.isBehind(entry, settlement.answer)),
+      sentMs: entry.firstSentMs,
+    });
+    if (this.#wanted) return;
+    this.#unusedMs = this.#host.nowMs();
+    this.#alarm.at(this.#unusedMs + this.#options.lingerMs);
+  }
+
+  #up(link: Link, welcome: WelcomeMessage): void {
+    this.#region = welcome.region;
+    this.welcome = welcome;
+    link.awaiting = false;
+    this.#routes.main.views.connected();
+    this.#routes.main.credit.reset();
+    this.#writeIds.welcomed();
+    this.#sendAgain(this.#routes.learn(welcome, this.#open, this.#host.nowMs()) ?? []);
+    for (const entry of this.#calls.all()) entry.heldUntilMs = 0;
+    this.#advanceAll();
+    this.#streams.sendAll(link);
+    this.#listener.onUp(this, welcome);
+    this.#reportTrouble();
+    this.#alarm.at(0);
+  }
+
+  #down(end: LinkEnd | null): void {
+    // No node could read the refused request, so only the others are sent again.
+    if (end?.goodbye != null && end.refusedRequest !== null)
+      this.#answered(end.refusedRequest, { ...end.goodbye, kind: 'error' }, this.#host.nowMs());
+    this.#sendAgain(this.#open.takeAll(this.#routes.main));
+    this.#reportTrouble();
+    this.#alarm.at(0);
+  }
+
+  #sendAgain(lost: ReturnType<OpenCalls['takeAll']>): void {
+    for (const entry of lost) if ('call' in entry) this.#apply(entry, entry.call.lost(this.#host.nowMs()));
+  }
+
+  #receive(route: Route, messages: readonly ServerMessage[]): void {
+    const nowMs = this.#host.nowMs();
+    for (const message of messages) {
+      switch (message.kind) {
+        case 'members':
+          this.#learn(route, message);
+          break;
+        case 'seen':
+          route.views.take(message);
+          break;
+        case 'answer':
+          this.#answered(message.requestId, message.answer, nowMs);
+          break;
+        case 'credit':
+          route.credit.grant(message.queue, message.requests);
+          break;
+        case 'rejected':
+          this.#rejected(message.requestId, nowMs);
+          break;
+        default:
+      }
+    }
+    this.#drain(nowMs);
+  }
+
+  /**
+   * Accepts leader updates from any connection, because the nodes involved learn of a change first. Accepts the member and region
+   * lists only from the main connection.
+   */
+  #learn(route: Route, message: MembersMessage): void {
+    if (this.welcome === null) return;
+    const { members, leaders, regions } = message;
+    const taken = this.#routes.learn({ ...this.welcome, members, leaders }, this.#open, this.#host.nowMs());
+    this.#sendAgain(taken ?? []);
+    if (taken !== null) this.#advanceAll();
+    this.#alarm.at(0);
+    if (route !== this.#routes.main) return;
+    this.#connector.setLeaders(message);
+    this.welcome = { ...this.welcome, members, leaders, regions };
+    this.#listener.onMembers(this, message);
+  }
+
+  #rejected(requestId: number, nowMs: number): void {
+    const entry = this.#open.find(requestId);
+    if (entry === undefined || 'stream' in entry) return;
+    this.#open.remove(entry);
+    this.#apply(entry, entry.call.rejected(nowMs));
+  }
+
+  #answered(requestId: number, answer: Answer, nowMs: number): void {
+    const entry = this.#open.find(requestId);
+    // The call was canceled while the response was in transit.
+    if (entry === undefined) return;
+    if (answer.kind === 'error' && answer.code === 'UNAUTHENTICATED' && this.#options.rotatesToken) {
+      // It is sent again on the next connection, which has a fresh token.
+      this.#open.remove(entry);
+      if ('call' in entry) entry.call.turnedAway(nowMs);
+      return this.#greetAgain('call' in entry ? entry : null, 'again');
+    }
+    if ('stream' in entry) {
+      if (answer.kind === 'error' && answer.code === 'STOPPING') this.moveOn();
+      if (answer.kind === 'watch' && answer.behind === true) this.#alarm.at(0);
+      this.#streams.answered(entry, answer);
+      return;
+    }
+    const route = entry.route as Route;
+    this.#open.remove(entry);
+    if (answer.kind === 'error' && this.#health.refused(route, answer.code, nowMs)) {
+      this.#apply(entry, entry.call.turnedAway(nowMs));
+      return this.#advance(entry, nowMs);
+    }
+    if (this.#oldNodes.isCutShort(entry, answer)) {
+      this.#apply(entry, entry.call.lost(nowMs));
+      return this.#advance(entry, nowMs);
+    }
+    if (answer.kind !== 'error') this.#health.responded(entry, answer, nowMs);
+    this.#apply(entry, entry.call.answered(answer, nowMs));
+  }
+
+  /** Withdraws a request that has been sent. */
+  #cancel(entry: CallEntry | StreamEntry): void {
+    const { requestId } = entry;
+    if (requestId === null) return;
+    this.#open.remove(entry);
+    entry.route?.link?.send({ kind: 'cancel', requestId }, 8);
+  }
+
+  #reportTrouble(): void {
+    const isInTrouble = this.isInTrouble;
+    if (isInTrouble === this.#wasInTrouble) return;
+    this.#wasInTrouble = isInTrouble;
+    this.#listener.onTrouble();
+  }
+
+  #sweep(): void {
+    const nowMs = this.#host.nowMs();
+    const stalled = new Set<Route>();
+    let nextMs = Math.min(this.#connector.tick(nowMs), this.#routes.leaders.tick(nowMs));
+    this.#reportTrouble();
+    for (const entry of this.#calls.all()) {
+      if (entry.wakeMs <= nowMs) {
+        if (this.#health.isStalled(entry, nowMs)) stalled.add(entry.route as Route);
+        this.#advance(entry, nowMs);
+      }
+      nextMs = Math.min(nextMs, Math.max(entry.wakeMs, nowMs + graceMs));
+    }
+    this.#drain(nowMs);
+    if (this.#open.isAnyWaiting) nextMs = Math.min(nextMs, nowMs + responseMsMax);
+    for (const route of stalled) this.#health.stalled(route, nowMs);
+    if (!this.hasLeaders && this.#streams.isAnyBehind) nextMs = Math.min(nextMs, this.#health.watchIsBehind(nowMs));
+    this.#alarm.at(Math.min(nextMs, this.#restWhenUnused(nowMs)));
+  }
+
+  /** Returns when to call it again. */
+  #restWhenUnused(nowMs: number): number {
+    if (this.#wanted || this.#calls.size > 0 || this.#streams.size > 0) return Number.POSITIVE_INFINITY;
+    const dueMs = this.#unusedMs + this.#options.lingerMs;
+    if (nowMs < dueMs) return dueMs;
+    this.#rest('not used');
+    return Number.POSITIVE_INFINITY;
+  }
+
+  #rest(detail: string): void {
+    this.#connector.rest(detail);
+    this.#routes.leaders.close(detail);
+  }
+}

@@ -1,0 +1,32 @@
+import type { RegionId } from '@skerry/base';
+import type { MembersMessage, WelcomeMessage } from '@skerry/protocol';
+import type { LinkEnd } from '../connection/link.ts';
+import type { SessionToken } from '../session/token.ts';
+import type { LeaderConnectionOptions } from './leader-connections.ts';
+
+export interface DispatcherOptions extends LeaderConnectionOptions {
+  /** A call without a response for this long makes the client look for another node. */
+  readonly stallMs: number;
+  /** How long a read waits for what the session has seen elsewhere, unless the call specifies it. */
+  readonly catchUpMs: number;
+  /** A new connection may have another access token. */
+  readonly rotatesToken: boolean;
+}
+
+export interface DispatcherParts<D> {
+  /** Null means the region of the first welcome. */
+  readonly region: RegionId | null;
+  readonly urls: (region: RegionId | null) => readonly string[];
+  readonly roundTripMs: (region: RegionId) => number | null;
+  readonly token: SessionToken;
+  readonly listener: DispatcherListener<D>;
+}
+
+/** `D` is the dispatcher that reports the event. */
+export interface DispatcherListener<D> {
+  readonly onUp: (of: D, welcome: WelcomeMessage) => void;
+  readonly onMembers: (of: D, members: MembersMessage) => void;
+  readonly onFailure: (of: D, end: LinkEnd, url: string) => void;
+  readonly onForeign: (url: string, region: RegionId) => void;
+  readonly onTrouble: () => void;
+}

@@ -1,0 +1,102 @@
+import { partitionOf, queueOf } from '@skerry/protocol';
+import { describe, expect, it } from 'vitest';
+import { applied, errorAnswer, FakeCluster, track } from '../testing/fake-cluster.ts';
+
+const queue = queueOf({ kind: 'get', key: 'k', consistent: true }, partitionOf('k', 4)) as number;
+
+describe('a client of an overloaded node', () => {
+  it('sends no more calls than the node has granted credit for', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster.send('a', { kind: 'credit', queue, requests: 20 });
+    await cluster.host.settle();
+    for (let count = 0; count < 100; count++) track(db.set('k', 'v'));
+    await cluster.host.settle();
+    expect(cluster.requests).toHaveLength(20);
+  });
+
+  it('reports a write that the node rejected as notApplied', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    const write = track(db.set('k', 'v', { blocking: false }));
+    await cluster.host.settle();
+    cluster.send('a', { kind: 'rejected', requestId: cluster.last.request.requestId });
+    await cluster.host.settle();
+    expect(write.value).toMatchObject({ valid: false, timeout: true, outcome: 'notApplied' });
+  });
+
+  it('rejects the excess early, keeps the node busy, reports the rejections and stays connected', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster.send('a', { kind: 'credit', queue, requests: 20 });
+    const { host } = cluster;
+    const ends: { readonly outcome: string | undefined; readonly tookMs: number }[] = [];
+    const set = async (): Promise<void> => {
+      const startMs = host.nowMs();
+      const { outcome } = await db.set('k', 'v', { blocking: false });
+      ends.push({ outcome, tookMs: host.nowMs() - startMs });
+    };
+    // Every 10 ms the node serves 5 calls, and the client makes 20.
+    for (let step = 0; step < 300; step++) {
+      for (let count = 0; count < 20; count++) void set();
+      await host.advance(10);
+      for (const { answer } of cluster.requests.splice(0, 5)) answer(applied);
+    }
+    const rejected = ends.filter(({ outcome }) => outcome === 'notApplied').length;
+    const reported = cluster.frames.flat().reduce((sum, each) => sum + (each.kind === 'dropped' ? each.count : 0), 0);
+    expect(ends.filter(({ outcome }) => outcome === 'applied').length).toBeGreaterThan(1_450);
+    expect(rejected).toBeGreaterThan(4_300);
+    expect(reported).toBeGreaterThan(rejected - 50);
+    expect(Math.max(...ends.map(({ tookMs }) => tookMs))).toBeLessThan(500);
+    expect(cluster.dials).toEqual(['a']);
+  });
+
+  it('waits longer for a node that falls silent with a backlog, but not for ever', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster.send('a', { kind: 'credit', queue, requests: 20 });
+    await cluster.host.settle();
+    for (let count = 0; count < 100; count++) track(db.set('k', 'v'));
+    await cluster.host.settle();
+    cluster.last.answer(applied);
+    cluster.mute.add('a');
+    await cluster.host.advance(600);
+    expect(cluster.dials).toEqual(['a']);
+    await cluster.host.advance(200);
+    expect(cluster.dials).toEqual(['a', 'b']);
+  });
+
+  it('retries blocking calls within a budget, and completes them when the overload ends', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster.onRequest = () => errorAnswer('OVERLOADED');
+    const writes = Array.from({ length: 500 }, () => track(db.set('k', 'v')));
+    await cluster.host.advance(3_000);
+    expect(cluster.requests.length - writes.length).toBeLessThanOrEqual(400);
+    cluster.onRequest = () => applied;
+    await cluster.host.advance(2_000);
+    expect(writes.filter(({ value }) => value?.outcome === 'applied')).toHaveLength(500);
+  });
+});
+
+describe('a client whose calls wait for an unreachable region', () => {
+  it('sends other calls past them, and keeps the order of each key', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    const [key = '', other = ''] = Array.from({ length: 32 }, (_, at) => `k${at}`).filter(
+      (one) => partitionOf(one, 4) === partitionOf('k', 4),
+    );
+    const sent = (): string[] =>
+      cluster.requests.map(({ request }) => `${(request.operation as { key: string }).key} ${request.regions ?? 1}`);
+    cluster.send('a', { kind: 'credit', queue, requests: 2_000 });
+    await cluster.host.settle();
+    for (let count = 0; count < 1_000; count++) track(db.set(key, 'v', { regions: 2 }));
+    track(db.set(key, 'last'));
+    track(db.set(other, 'v'));
+    await cluster.host.settle();
+    expect(sent()).toEqual([...Array<string>(512).fill(`${key} 2`), `${other} 1`]);
+    for (const { answer } of cluster.requests.splice(0)) answer(applied);
+    await cluster.host.settle();
+    expect(sent()).toEqual([...Array<string>(488).fill(`${key} 2`), `${key} 1`]);
+  });
+});

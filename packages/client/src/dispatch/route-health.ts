@@ -1,0 +1,103 @@
+import type { Answer, ErrorCode } from '@skerry/protocol';
+import type { Connector } from '../connection/connector.ts';
+import type { CallEntry } from './call-entry.ts';
+import type { Route } from './route.ts';
+import type { Routes } from './routes.ts';
+import { isForLeader } from './traits.ts';
+
+const stallMsMax = 30_000;
+
+interface RouteHealthParts {
+  readonly routes: Routes;
+  readonly connector: Connector;
+  /** Called after a dial has started, which needs a timer. */
+  readonly onDial: () => void;
+}
+
+/**
+ * Leaves nodes that do not complete calls, and connects to leaders that get many. Overload is never a reason to leave: another node
+ * would forward the calls to the same leader.
+ */
+export class RouteHealth {
+  readonly #parts: RouteHealthParts;
+  readonly #stallMsMin: number;
+  /** How long a call may go without a response. It doubles for as long as switching nodes does not help. */
+  #stallMs: number;
+  /** The earliest time at which the main connection may switch again. */
+  #switchDueMs = 0;
+
+  constructor(stallMs: number, parts: RouteHealthParts) {
+    this.#parts = parts;
+    this.#stallMsMin = stallMs;
+    this.#stallMs = stallMs;
+  }
+
+  /** When to check a call that was sent at `sentMs`; always in the future. */
+  dueMs(sentMs: number, nowMs: number): number {
+    const dueMs = sentMs + this.#stallMs;
+    return dueMs > nowMs ? dueMs : Math.max(this.#switchDueMs, nowMs + this.#stallMsMin);
+  }
+
+  /** A call that waits behind other calls, or behind megabytes on the link, would wait at any other node too. */
+  isStalled({ requestId, request, sentMs, queue, route }: CallEntry, nowMs: number): boolean {
+    if (requestId === null || request.patient || nowMs < sentMs + this.#stallMs) return false;
+    return queue?.isBusy(nowMs) !== true && route?.link?.isTransferring(nowMs) === false;
+  }
+
+  stalled(route: Route, nowMs: number): void {
+    const { main, leaders } = this.#parts.routes;
+    if (route === main) this.#leave(route, nowMs);
+    else leaders.drop(route, 'calls on this connection are stalled');
+  }
+
+  /** Returns true if the call may take another route immediately. */
+  refused(route: Route, code: ErrorCode, nowMs: number): boolean {
+    if (code !== 'STOPPING' && code !== 'STORAGE_FULL') return false;
+    const isMain = route === this.#parts.routes.main;
+    if (isMain && code === 'STOPPING') this.switchNode();
+    else this.#leave(route, nowMs);
+    return !isMain && code === 'STORAGE_FULL';
+  }
+
+  responded(entry: CallEntry, answer: Answer, nowMs: number): void {
+    const { routes, connector, onDial } = this.#parts;
+    const { request, queue } = entry;
+    const route = entry.route as Route;
+    if (request.patient || !('timeout' in answer)) return;
+    if (answer.timeout) {
+      // The node may be cut off from the quorum without knowing it yet.
+      if (queue?.isBusy(nowMs) !== true) this.#leave(route, nowMs);
+      return;
+    }
+    queue?.served(entry.sentMs, nowMs);
+    if (queue?.isBusy(nowMs) === true) {
+      route.link?.backlogged(nowMs);
+      // Followers apply everything that overloads their leader.
+      routes.main.link?.backlogged(nowMs);
+    }
+    if (route !== routes.main) return;
+    this.#stallMs = this.#stallMsMin;
+    if (isForLeader(request) && !connector.isSeeking && routes.leaders.forwarded(routes.groupOf(request), nowMs))
+      onDial();
+  }
+
+  /** A watch is behind on a node that knows no leader. Another node may still reach the quorum. Returns when to call it again. */
+  watchIsBehind(nowMs: number): number {
+    this.#leave(this.#parts.routes.main, nowMs);
+    return this.#switchDueMs;
+  }
+
+  switchNode(): void {
+    this.#parts.connector.moveOn();
+    this.#parts.onDial();
+  }
+
+  #leave(route: Route, nowMs: number): void {
+    const { main, leaders } = this.#parts.routes;
+    if (route !== main) return leaders.leave(route);
+    if (nowMs < this.#switchDueMs) return;
+    this.#switchDueMs = nowMs + this.#stallMs;
+    this.#stallMs = Math.min(2 * this.#stallMs, stallMsMax);
+    this.switchNode();
+  }
+}

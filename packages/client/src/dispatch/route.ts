@@ -1,0 +1,49 @@
+import { creditDefault } from '@skerry/protocol';
+import type { Link } from '../connection/link.ts';
+import type { Views } from '../session/views.ts';
+
+/** A connection that carries calls, and what its node has reported. */
+export interface Route {
+  /** Null while disconnected. */
+  readonly link: Link | null;
+  readonly views: Views;
+  readonly credit: Credit;
+  /** The open calls that a healthy node responds to soon. */
+  awaited: number;
+}
+
+/** Below the 1,024 open requests that a node allows a connection by default, to leave room for calls that need no credit. */
+const connectionMax = 768;
+/** Calls in transit are no load on the node, so a long link gets this much extra credit per millisecond of round trip. */
+const creditPerMs = 4;
+
+/** The credit that a node has granted to one connection, and the part in use, by admission queue. */
+export class Credit {
+  #granted: number[] = [];
+  readonly #used: number[] = [];
+  #usedInAll = 0;
+
+  grant(queue: number, requests: number): void {
+    this.#granted[queue] = requests;
+  }
+
+  /** False for a node of 0.2, which knows nothing of admission control. */
+  get isGranted(): boolean {
+    return this.#granted.length > 0;
+  }
+
+  /** Grants end with their connection. */
+  reset(): void {
+    this.#granted = [];
+  }
+
+  has(queue: number, roundTripMs: number): boolean {
+    const granted = (this.#granted[queue] ?? creditDefault) + creditPerMs * roundTripMs;
+    return (this.#used[queue] ?? 0) < granted && this.#usedInAll < connectionMax;
+  }
+
+  use(queue: number, change: number): void {
+    this.#used[queue] = (this.#used[queue] ?? 0) + change;
+    this.#usedInAll += change;
+  }
+}

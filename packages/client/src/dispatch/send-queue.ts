@@ -1,0 +1,60 @@
+import { ShedPolicy } from '@skerry/protocol';
+import { DeferredCalls, type WithOperation } from './deferred-calls.ts';
+import type { Route } from './route.ts';
+
+/** A call that has no response after this long waits for something other than load, such as a quorum. */
+export const responseMsMax = 500;
+/** A queue may have this many open calls whatever the credit, so that no other queue can starve it. */
+const openMin = 4;
+
+/** The open calls of a queue that share a route, and so arrive in order. */
+export interface Pipeline {
+  readonly route: Route;
+  open: number;
+}
+
+/** Calls that are sent in the order in which they were made: those for one partition's leader, or for the node itself. */
+export class SendQueue<Entry extends WithOperation> {
+  /** The calls that wait for credit or for a change of route, oldest first. */
+  readonly waiting: Set<Entry> = new Set();
+  /** These calls have left `waiting`, but are not sent yet. */
+  readonly deferred: DeferredCalls<Entry> = new DeferredCalls();
+  readonly policy: ShedPolicy = new ShedPolicy();
+  pipeline: Pipeline;
+  /** Rejected calls that the node has not been told of yet. */
+  rejectedCount = 0;
+  /** Since when the queue has waited for its pipeline to empty, in order to change its route. */
+  #reroutingSinceMs: number | null = null;
+  #respondedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(route: Route) {
+    this.pipeline = { route, open: 0 };
+  }
+
+  /** True if the next call may be sent now. It then uses `route`, and credit of the node's admission queue `queue`. */
+  hasRoom(route: Route, queue: number, nowMs: number): boolean {
+    if (this.pipeline.route !== route) {
+      this.#reroutingSinceMs ??= nowMs;
+      if (this.pipeline.open > 0 && nowMs - this.#reroutingSinceMs < responseMsMax) return false;
+      this.pipeline = { route, open: 0 };
+    }
+    this.#reroutingSinceMs = null;
+    return this.pipeline.open < openMin || route.credit.has(queue, route.link?.roundTripMs ?? 0);
+  }
+
+  reportRejections(): void {
+    const { credit, link } = this.pipeline.route;
+    if (this.rejectedCount > 0 && credit.isGranted) link?.send({ kind: 'dropped', count: this.rejectedCount }, 8);
+    this.rejectedCount = 0;
+  }
+
+  served(sentMs: number, nowMs: number): void {
+    this.#respondedMs = nowMs;
+    this.policy.responded(nowMs - sentMs);
+  }
+
+  /** The node serves calls and more are waiting. A late call then means overload, which another node would not cure. */
+  isBusy(nowMs: number): boolean {
+    return this.waiting.size > 0 && nowMs - this.#respondedMs < 2 * responseMsMax;
+  }
+}

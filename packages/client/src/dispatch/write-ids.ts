@@ -1,0 +1,77 @@
+import type { RegionId } from '@skerry/base';
+import { acknowledgement, isLargeResult, ticketText } from '@skerry/protocol';
+import type { CallEntry } from './call-entry.ts';
+import { isDecided, type Greeting, type Settlement } from './call.ts';
+import type { Host } from '../host.ts';
+import type { Link } from '../connection/link.ts';
+import { newClientId, Session } from '../session/session.ts';
+
+/** Assigns the write IDs of one region, on all routes, so that the region recognizes a retry and applies the write once. */
+export class WriteIds {
+  readonly #host: Host;
+  #session: Session | null = null;
+  /** The region refused a session based on the last welcome, so the next welcome starts a new one. */
+  #isDoubtful = false;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** The welcome of `main` supplies the region's time for a new session. */
+  assign(entry: CallEntry, region: RegionId, main: Link): void {
+    this.#session ??= new Session(newClientId(main.serverNowMs(this.#host.nowMs()), this.#host.random), region);
+    const session = this.#session;
+    entry.id ??= { session, sequence: session.allocate(entry.request.partition ?? 0) };
+  }
+
+  /** Drops an ID from an ended session, if the write certainly had no effect under that ID. */
+  refresh(entry: CallEntry): void {
+    if (entry.id !== null && entry.id.session !== this.#session && !entry.call.mayBeApplied) this.#drop(entry);
+  }
+
+  /** The region refused the session of this write. */
+  renew(entry: CallEntry, greeting: Greeting): void {
+    // Another call that was refused may have begun a new one already.
+    if (entry.id?.session === this.#session) this.#session = null;
+    this.#drop(entry);
+    if (greeting !== 'last') this.#isDoubtful = true;
+  }
+
+  welcomed(): void {
+    if (this.#isDoubtful) this.#session = null;
+    this.#isDoubtful = false;
+  }
+
+  /** Records the end of a write, and returns its ticket if it is undecided. */
+  finish({ id, request }: CallEntry, settlement: Settlement): string | null {
+    if (id === null) return null;
+    const { session, sequence } = id;
+    const partition = request.partition ?? 0;
+    if (isDecided(settlement)) {
+      session.finish(partition, sequence, settlement.kind === 'answer' && isLargeResult(settlement.answer));
+      return null;
+    }
+    // Later writes use a new session. The region would store all their results until this write is acknowledged, and
+    // whoever is given the ticket could derive their IDs.
+    if (session === this.#session) this.#session = null;
+    if (!request.resolvable) return null;
+    return ticketText({ region: session.region, partition, client: session.client, sequence });
+  }
+
+  /** Ends the session, which has no open write, and lets the region discard its last results if they are large. */
+  close(link: Link | null, newRequestId: () => number): void {
+    const session = this.#session;
+    this.#session = null;
+    if (session === null || link === null) return;
+    const { region, client } = session;
+    for (const partition of session.unacknowledged) {
+      const next = { region, partition, client, sequence: session.allocate(partition) };
+      link.send({ kind: 'request', requestId: newRequestId(), ...acknowledgement(next) }, 128);
+    }
+  }
+
+  #drop(entry: CallEntry): void {
+    if (entry.id !== null) entry.id.session.finish(entry.request.partition ?? 0, entry.id.sequence);
+    entry.id = null;
+  }
+}

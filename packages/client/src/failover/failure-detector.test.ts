@@ -1,0 +1,56 @@
+import { describe, expect, it } from 'vitest';
+import { Absence, lookEveryMs, witnessMs } from './failure-detector.ts';
+
+const urls = ['ws://a/', 'ws://b/'];
+const goneMs = 1_000;
+const refused = { silent: false };
+const silent = { silent: true };
+
+/** Looks every `everyMs` until the region is called gone; how long that took, or null: not within a minute. */
+function goneAfterMs(
+  ends: Readonly<Record<string, { readonly silent: boolean }>>,
+  {
+    everyMs = lookEveryMs,
+    hasTriedAll = true,
+    heard = () => 0,
+    witness = (nowMs: number) => nowMs,
+  }: {
+    readonly everyMs?: number;
+    readonly hasTriedAll?: boolean;
+    readonly heard?: (nowMs: number) => number;
+    readonly witness?: (nowMs: number) => number;
+  } = {},
+): number | null {
+  const absence = new Absence(0, 0);
+  for (let nowMs = everyMs; nowMs <= 60_000; nowMs += everyMs) {
+    for (const [url, end] of Object.entries(ends)) absence.failed(url, end);
+    absence.look(nowMs, { heardMs: heard(nowMs), witnessHeardMs: witness(nowMs) });
+    if (absence.isGone({ urls, hasTriedAll, goneMs })) return nowMs;
+  }
+  return null;
+}
+
+const allRefuse = { 'ws://a/': refused, 'ws://b/': refused };
+const oneIsSilent = { 'ws://a/': refused, 'ws://b/': silent };
+
+describe('a region is gone', () => {
+  it('when all of its nodes have refused for the time given, or some said nothing for three times as long', () => {
+    expect(goneAfterMs(allRefuse)).toBe(goneMs);
+    expect(goneAfterMs(oneIsSilent)).toBe(3 * goneMs);
+    expect(goneAfterMs({ 'ws://a/': refused })).toBe(3 * goneMs);
+  });
+
+  it('later where this process runs only now and then', () => {
+    expect(goneAfterMs(allRefuse, { everyMs: 4 * lookEveryMs })).toBe(4 * goneMs);
+  });
+
+  it('later where not all nodes were asked, or some speak and take nobody', () => {
+    expect(goneAfterMs(oneIsSilent, { hasTriedAll: false })).toBe(30 * goneMs);
+    expect(goneAfterMs(oneIsSilent, { heard: (nowMs) => nowMs })).toBe(30 * goneMs);
+  });
+
+  it('never while nobody else is heard either', () => {
+    expect(goneAfterMs(allRefuse, { witness: () => Number.NEGATIVE_INFINITY })).toBeNull();
+    expect(goneAfterMs(oneIsSilent, { witness: (nowMs) => nowMs - witnessMs - 1 })).toBeNull();
+  });
+});

@@ -1,0 +1,76 @@
+import type { LinkEnd } from '../connection/link.ts';
+
+/**
+ * Between two looks at a region that does not answer. A look that comes later than that says that this process did not run,
+ * so no more than this counts of the time between two of them.
+ */
+export const lookEveryMs = 50;
+/** A region that only says nothing is given this many times as long as one that refuses every connection: it may be paused. */
+const silentTimes = 3;
+/**
+ * After this many times as long again it is given up whatever it says, as long as none of its nodes takes this client. A greeting takes three
+ * round trips, each of them seconds on machines that are far too busy.
+ */
+const unservedTimes = 10;
+/** Who was heard so long ago does not bear witness any more that this side's own network works. */
+export const witnessMs = 1_000;
+
+export interface Evidence {
+  /** When the last byte came from any node of the region. */
+  readonly heardMs: number;
+  /** When the last byte came from any node of another region. */
+  readonly witnessHeardMs: number;
+}
+
+/**
+ * Judges whether a region that does not answer is gone. It counts the time for which none of its nodes gave a sign of life,
+ * while this process ran and heard somebody else: a laptop that wakes up, a busy event loop or a network of its own that is
+ * down see every region silent, and none of them is gone.
+ */
+export class Absence {
+  #lookedMs: number;
+  #heardMs: number;
+  #unheardMs = 0;
+  #unservedMs = 0;
+  /** Endpoints at which nobody listens any more: the last connection was refused or ended, not just silent. */
+  readonly #refusing = new Set<string>();
+
+  constructor(nowMs: number, heardMs: number) {
+    this.#lookedMs = nowMs;
+    this.#heardMs = heardMs;
+  }
+
+  /** Nobody was connected, and dialling `url` ended so. */
+  failed(url: string, { silent }: Pick<LinkEnd, 'silent'>): void {
+    if (silent) this.#refusing.delete(url);
+    else this.#refusing.add(url);
+  }
+
+  look(nowMs: number, { heardMs, witnessHeardMs }: Evidence): void {
+    const ranMs = Math.min(nowMs - this.#lookedMs, lookEveryMs);
+    this.#lookedMs = nowMs;
+    if (heardMs > this.#heardMs) {
+      this.#heardMs = heardMs;
+      this.#unheardMs = 0;
+      this.#refusing.clear();
+    }
+    if (nowMs - witnessHeardMs > witnessMs) return;
+    this.#unheardMs += ranMs;
+    this.#unservedMs += ranMs;
+  }
+
+  /** `urls`: all endpoints of the region. `hasTriedAll`: each was dialled. */
+  isGone({
+    urls,
+    hasTriedAll,
+    goneMs,
+  }: {
+    readonly urls: readonly string[];
+    readonly hasTriedAll: boolean;
+    readonly goneMs: number;
+  }): boolean {
+    if (this.#unheardMs >= goneMs && urls.every((url) => this.#refusing.has(url))) return true;
+    const silentMs = silentTimes * goneMs;
+    return (hasTriedAll && this.#unheardMs >= silentMs) || this.#unservedMs >= unservedTimes * silentMs;
+  }
+}

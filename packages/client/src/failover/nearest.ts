@@ -1,0 +1,102 @@
+import type { RegionId } from '@skerry/base';
+import type { GivenRegion } from '../connection/directory.ts';
+import type { Host } from '../host.ts';
+import type { LinkOptions } from '../connection/link.ts';
+import { probe, type Probed } from '../connection/probe.ts';
+import { isNearer } from './ranking.ts';
+
+/** To each region: enough to tell a far one from a busy moment. */
+export const pingCount = 5;
+/** Connecting, the greeting and the pings, in round trips. Whoever is nearer has done it in as many of the region that is connected. */
+const roundTripsMax = 10;
+/** That long a busy process may hold all of it up. */
+const busyMs = 50;
+
+interface Trips {
+  readonly leastMs: number;
+  readonly mostMs: number;
+}
+
+export interface Candidates {
+  /** The region that is connected. */
+  readonly current: RegionId;
+  /** Pings it over the connection there is. */
+  readonly measure: (done: (roundTripMs: number) => void) => void;
+  readonly others: readonly GivenRegion[];
+  /** In the order in which they were named. */
+  readonly order: () => readonly RegionId[];
+  readonly onProbed: (url: string, probed: Probed) => void;
+}
+
+/**
+ * The nearest of the regions that the endpoints name; of those that are about as far, the one that was named first. It gives way
+ * only to one whose slowest ping is faster than its own fastest: on a busy machine all pings are slow now and then, and two
+ * programs with the same endpoints should have the same home. One that was named before the region that is connected has
+ * `openTimeoutMs` to answer; the others no longer than somebody who is nearer could need.
+ */
+export function nearestOf(
+  { host, options }: { readonly host: Host; readonly options: LinkOptions },
+  { current, measure, others, order, onProbed }: Candidates,
+): Promise<RegionId> {
+  const trips = new Map<RegionId, Trips>();
+  const note = (region: RegionId, ...tookMs: readonly number[]): void => {
+    const { leastMs, mostMs } = trips.get(region) ?? { leastMs: Number.POSITIVE_INFINITY, mostMs: 0 };
+    trips.set(region, { leastMs: Math.min(leastMs, ...tookMs), mostMs: Math.max(mostMs, ...tookMs) });
+  };
+  return new Promise((resolve) => {
+    const startMs = host.nowMs();
+    const cancels = new Map<GivenRegion, () => void>();
+    let left = others.length + 1;
+    let cancelTimer = (): void => {};
+    let ended = false;
+    const end = (): void => {
+      if (ended) return;
+      ended = true;
+      cancelTimer();
+      for (const cancel of cancels.values()) cancel();
+      const [first = current, ...rest] = order().filter((region) => trips.has(region));
+      const tripsOf = (region: RegionId): Trips => trips.get(region) as Trips;
+      resolve(
+        rest.reduce((best, region) => (isNearer(tripsOf(region).mostMs, tripsOf(best).leastMs) ? region : best), first),
+      );
+    };
+    /** The region that is connected, and those that were named before it. */
+    let preferredLeft = 1 + others.filter(({ isPreferred }) => isPreferred).length;
+    const done = (isPreferred: boolean): void => {
+      if (isPreferred) preferredLeft--;
+      if (--left === 0) end();
+      if (ended || preferredLeft > 0) return;
+      cancelTimer();
+      const untilMs = startMs + roundTripsMax * (trips.get(current) as Trips).leastMs + busyMs;
+      cancelTimer = host.setTimer(Math.max(0, untilMs - host.nowMs()), end);
+    };
+    const ping = (count: number): void => {
+      measure((roundTripMs) => {
+        note(current, roundTripMs);
+        if (count > 1) ping(count - 1);
+        else done(true);
+      });
+    };
+    const ask = (given: GivenRegion, at: number): void => {
+      const url = given.urls[at];
+      if (url === undefined) {
+        done(given.isPreferred);
+        return;
+      }
+      const cancel = probe({ host, url, options, pings: pingCount }, (probed) => {
+        cancels.delete(given);
+        if (probed === null) {
+          ask(given, at + 1);
+          return;
+        }
+        onProbed(url, probed);
+        note(probed.welcome.region, probed.roundTripMs, probed.slowestMs);
+        done(given.isPreferred);
+      });
+      cancels.set(given, cancel);
+    };
+    cancelTimer = host.setTimer(options.openTimeoutMs, end);
+    ping(pingCount);
+    for (const given of others) ask(given, 0);
+  });
+}

@@ -1,0 +1,67 @@
+import type { ControlOperation, Operation } from '@skerry/protocol';
+
+/**
+ * Whether only the home region may carry it out. Leases, members and revisions are of one region, and so is what hangs on them; of all
+ * else `failover` decides, where the answer speaks for a region. A local read, a quorum-less write and a question about a
+ * node or about all regions are as good elsewhere.
+ */
+export function isOfHome(operation: Operation | ControlOperation, failover: boolean): boolean {
+  switch (operation.kind) {
+    case 'leaseGrant':
+    case 'leaseKeepAlive':
+    case 'renewLeases':
+    case 'leaseRevoke':
+    case 'transferLeadership':
+    case 'changeMembers':
+    case 'splitPartitions':
+    case 'history':
+    case 'range':
+    case 'historyStatus':
+    case 'setHistory':
+      return true;
+    case 'set':
+      return typeof operation.lease === 'string' || (operation.consistent && !failover);
+    case 'swap':
+      return typeof operation.lease === 'string' || !failover;
+    case 'txn':
+      return !failover || [...operation.then, ...operation.otherwise].some((each) => 'lease' in each);
+    case 'get':
+    case 'read':
+    case 'list':
+    case 'delete':
+    case 'update':
+      return operation.consistent && !failover;
+    // The numbers by which a ledger is paged are of one region.
+    case 'replicated':
+    case 'conflicts':
+    case 'purge':
+    case 'watch':
+      return !failover;
+    case 'status':
+    case 'regions':
+    case 'voters':
+    case 'forceVoters':
+    case 'receipt':
+    case 'resolve':
+    case 'addRegion':
+    case 'evictRegion':
+      return false;
+  }
+}
+
+/** Whether a call that waits for the home region moves to a new home. Calls about existing leases and about members do not. */
+export function followsHome({ operation }: { readonly operation: Operation | ControlOperation }): boolean {
+  return isOfHome(operation, false) && !staysInRegion.has(operation.kind);
+}
+
+const staysInRegion: ReadonlySet<string> = new Set([
+  'leaseKeepAlive',
+  'renewLeases',
+  'leaseRevoke',
+  'transferLeadership',
+  'changeMembers',
+  'splitPartitions',
+  'history',
+  'range',
+  'setHistory',
+]);

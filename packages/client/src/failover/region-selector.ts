@@ -1,0 +1,257 @@
+import type { RegionId } from '@skerry/base';
+import { Absence, lookEveryMs, witnessMs } from './failure-detector.ts';
+import type { Dispatcher } from '../dispatch/dispatcher.ts';
+import type { Host } from '../host.ts';
+import type { LinkEnd } from '../connection/link.ts';
+import { rankRegions } from './ranking.ts';
+import type { RegionProber } from './region-prober.ts';
+
+export interface RegionSelectorOptions {
+  readonly openTimeoutMs: number;
+  /** After so long in trouble another region is connected to as well, and after as long again one more. */
+  readonly standbyMs: number;
+  /** A region all of whose nodes refuse connections for so long is gone; one that is only silent, after three times as long. */
+  readonly regionGoneMs: number;
+  /** The home region is gone back to when it has been well for so long. */
+  readonly returnAfterMs: number;
+}
+
+/** The regions there are, and what becomes of those who move. */
+export interface Surroundings {
+  readonly regions: () => readonly RegionId[];
+  readonly urlsOf: (region: RegionId | null) => readonly string[];
+  readonly lanes: () => Iterable<Dispatcher>;
+  readonly laneOf: (region: RegionId) => Dispatcher;
+  /** `current` is another one now. `lost`: `from` is given up. */
+  readonly onMove: (from: Dispatcher, lost: boolean) => void;
+  /** Finishes calls for this client and does not answer any more. */
+  readonly onGone: (lane: Dispatcher) => void;
+}
+
+/** Round trips by which a far region has more time. */
+const goneRoundTrips = 4;
+/** After so many times `regionGoneMs` a region is taken although its node knows of no leaders. */
+const leaderlessTimes = 4;
+
+/**
+ * Where a client lives: in its home region. It goes elsewhere only when that is gone, and comes back when that is well. How
+ * far regions are decides only where it goes meanwhile. A region that answers and has no quorum is not gone: local reads and
+ * quorum-less writes go on there, and what blocks may rightly block.
+ */
+export class RegionSelector {
+  readonly #host: Host;
+  readonly #options: RegionSelectorOptions;
+  readonly #prober: RegionProber;
+  readonly #around: Surroundings;
+  #current: Dispatcher;
+  #home: RegionId | null = null;
+  /** The home region, when it is well again and is being connected to; and since when. */
+  #target: { readonly lane: Dispatcher; readonly sinceMs: number } | null = null;
+  /** Regions in use that do not answer, since when, and how that is judged. */
+  readonly #troubles = new Map<Dispatcher, { readonly sinceMs: number; readonly absence: Absence }>();
+  /** When the other regions were last asked for a sign of life. */
+  #askedMs: number = Number.NEGATIVE_INFINITY;
+  #cancelTimer: (() => void) | null = null;
+  #planned = false;
+  #closed = false;
+
+  constructor(
+    host: Host,
+    options: RegionSelectorOptions,
+    {
+      prober,
+      around,
+      first,
+    }: { readonly prober: RegionProber; readonly around: Surroundings; readonly first: Dispatcher },
+  ) {
+    this.#host = host;
+    this.#options = options;
+    this.#prober = prober;
+    this.#around = around;
+    this.#current = first;
+  }
+
+  /** Calls are carried out here. */
+  get current(): Dispatcher {
+    return this.#current;
+  }
+
+  /** null: not settled yet. */
+  get home(): RegionId | null {
+    return this.#home;
+  }
+
+  /** The home region first, then the nearest. */
+  ranked(): RegionId[] {
+    return rankRegions(
+      this.#around.regions().map((region) => this.#prober.distance(region)),
+      this.#home,
+    );
+  }
+
+  /** From now on this is the home. Where nobody knows of it, the client stays where it is until somebody does. */
+  settle(home: RegionId): void {
+    this.#home = home;
+    if (this.#current.region !== home && this.#around.urlsOf(home).length > 0)
+      this.#move(this.#around.laneOf(home), false);
+    this.decide();
+  }
+
+  /** Nobody was connected in that region, and dialling `url` ended so. */
+  failed(lane: Dispatcher, url: string, end: LinkEnd): void {
+    this.#troubles.get(lane)?.absence.failed(url, end);
+  }
+
+  /**
+   * Something may have changed. It is looked at once at the end of the turn: by then the sockets are read, whose bytes may say
+   * that a region lives which was silent while this process was busy.
+   */
+  decide(): void {
+    if (this.#planned || this.#closed || this.#home === null) return;
+    this.#planned = true;
+    this.#host.endOfTurn(() => {
+      this.#planned = false;
+      if (!this.#closed) this.#decide();
+    });
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#cancelTimer?.();
+  }
+
+  #decide(): void {
+    const nowMs = this.#host.nowMs();
+    for (const lane of this.#around.lanes()) this.#examine(lane, nowMs);
+    const trouble = this.#troubles.get(this.#current);
+    const nextMs = trouble === undefined ? this.#stay(nowMs) : this.#escape(trouble.sinceMs, nowMs);
+    const drainedMs = this.#giveUpDrained(nowMs);
+    this.#wakeAt(Math.min(nextMs, drainedMs));
+  }
+
+  #examine(lane: Dispatcher, nowMs: number): void {
+    if (!lane.isInTrouble || (lane !== this.#current && !lane.hasMovableCalls)) {
+      this.#troubles.delete(lane);
+      return;
+    }
+    let trouble = this.#troubles.get(lane);
+    if (trouble === undefined) {
+      trouble = { sinceMs: nowMs, absence: new Absence(nowMs, lane.heardMs) };
+      this.#troubles.set(lane, trouble);
+    }
+    trouble.absence.look(nowMs, { heardMs: lane.heardMs, witnessHeardMs: this.#witnessHeardMs(lane, nowMs) });
+  }
+
+  /** When a node of any other region was last heard; asks for a sign where that gets old. */
+  #witnessHeardMs(accused: Dispatcher, nowMs: number): number {
+    const witnesses = [...this.#around.lanes()].filter((lane) => lane !== accused && lane.isUp);
+    if (nowMs - this.#askedMs >= witnessMs / 4) {
+      this.#askedMs = nowMs;
+      for (const lane of witnesses) lane.measure(() => {});
+    }
+    return Math.max(Number.NEGATIVE_INFINITY, ...witnesses.map(({ heardMs }) => heardMs));
+  }
+
+  #isGone(lane: Dispatcher): boolean {
+    const { region, hasTriedAll } = lane;
+    const goneMs = this.#goneMs(lane);
+    return (
+      this.#troubles.get(lane)?.absence.isGone({ urls: this.#around.urlsOf(region), hasTriedAll, goneMs }) === true
+    );
+  }
+
+  /** Calls that are being finished in a region that was left do not wait for it longer than others. Returns when to look again. */
+  #giveUpDrained(nowMs: number): number {
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const lane of [...this.#troubles.keys()]) {
+      if (lane === this.#current) continue;
+      if (this.#current.isUp && this.#isGone(lane)) {
+        this.#troubles.delete(lane);
+        this.#around.onGone(lane);
+      } else {
+        nextMs = nowMs + lookEveryMs;
+      }
+    }
+    return nextMs;
+  }
+
+  /** The current region does not answer. Returns when to look again. */
+  #escape(sinceMs: number, nowMs: number): number {
+    this.#target = null;
+    const others = this.ranked().filter((region) => region !== this.#current.region);
+    if (others.length === 0) return Number.POSITIVE_INFINITY;
+    const forMs = nowMs - sinceMs;
+    const wakeCount = Math.min(others.length, Math.floor(forMs / this.#options.standbyMs));
+    for (const region of others.slice(0, wakeCount)) this.#around.laneOf(region).wanted = true;
+    if (this.#isGone(this.#current)) {
+      const up = others.map((region) => this.#around.laneOf(region)).filter((lane) => lane.isUp && !lane.isInTrouble);
+      const isLong = forMs >= leaderlessTimes * this.#goneMs(this.#current);
+      const best = up.find(({ hasLeaders }) => hasLeaders) ?? (isLong ? up[0] : undefined);
+      if (best !== undefined) {
+        this.#move(best, true);
+        return nowMs;
+      }
+    }
+    return nowMs + lookEveryMs;
+  }
+
+  /** The current region answers: is the home well again? Returns when to look again. */
+  #stay(nowMs: number): number {
+    const region = this.#current.region as RegionId;
+    const home = this.#home as RegionId;
+    const isAway = region !== home && this.#around.regions().includes(home);
+    for (const other of this.#around.lanes())
+      if (other !== this.#current && other !== this.#target?.lane) other.wanted = false;
+    const nextMs = isAway ? this.#return(home, nowMs) : Number.POSITIVE_INFINITY;
+    const measure = (): void => {
+      this.#current.measure((roundTripMs) => {
+        this.#prober.note(region, roundTripMs);
+      });
+    };
+    return Math.min(nextMs, this.#prober.tick({ current: region, better: isAway ? [home] : [], measure }));
+  }
+
+  #return(home: RegionId, nowMs: number): number {
+    const { returnAfterMs, openTimeoutMs } = this.#options;
+    if (this.#prober.healthyForMs(home) < returnAfterMs) {
+      this.#target = null;
+      return Number.POSITIVE_INFINITY;
+    }
+    this.#target ??= { lane: this.#around.laneOf(home), sinceMs: nowMs };
+    const { lane, sinceMs } = this.#target;
+    lane.wanted = true;
+    if (lane.hasLeaders) {
+      this.#move(lane, false);
+      return nowMs;
+    }
+    if (nowMs < sinceMs + openTimeoutMs) return sinceMs + openTimeoutMs;
+    this.#prober.disappoint(home);
+    this.#target = null;
+    return Number.POSITIVE_INFINITY;
+  }
+
+  #goneMs(lane: Dispatcher): number {
+    const roundTripMs = lane.region === null ? null : this.#prober.distance(lane.region).roundTripMs;
+    return this.#options.regionGoneMs + goneRoundTrips * (roundTripMs ?? 0);
+  }
+
+  #move(lane: Dispatcher, lost: boolean): void {
+    const from = this.#current;
+    this.#current = lane;
+    this.#target = null;
+    lane.wanted = true;
+    from.wanted = false;
+    if (lost && from.region !== null) this.#prober.disappoint(from.region);
+    this.#around.onMove(from, lost);
+  }
+
+  #wakeAt(atMs: number): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+    if (this.#closed || atMs === Number.POSITIVE_INFINITY) return;
+    this.#cancelTimer = this.#host.setTimer(Math.max(0, atMs - this.#host.nowMs()), () => {
+      this.#cancelTimer = null;
+      this.decide();
+    });
+  }
+}

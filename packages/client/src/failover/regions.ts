@@ -1,0 +1,408 @@
+import type { RegionId } from '@skerry/base';
+import { isRenewal, type MembersMessage, type WelcomeMessage } from '@skerry/protocol';
+import { Call, type Settlement } from '../dispatch/call.ts';
+import { Directory, RegionDirectory, type Endpoints, type Told } from '../connection/directory.ts';
+import { Dispatcher } from '../dispatch/dispatcher.ts';
+import type { DispatcherOptions } from '../dispatch/options.ts';
+import { detailFrom, SkerryError } from '../errors.ts';
+import type { Host } from '../host.ts';
+import { RetryBudget } from '../dispatch/retry-budget.ts';
+import type { LinkEnd } from '../connection/link.ts';
+import { followsHome } from './of-home.ts';
+import { nearestOf } from './nearest.ts';
+import { CallEntry, type CallRequest, type CallResult, type Stream, type StreamEntry } from '../dispatch/call-entry.ts';
+import { RegionSelector, type RegionSelectorOptions } from './region-selector.ts';
+import { RegionProber, type RegionProberOptions } from './region-prober.ts';
+import { refusalOfSize } from '../sizes.ts';
+import { SessionToken } from '../session/token.ts';
+
+export interface RegionsOptions extends DispatcherOptions, RegionSelectorOptions, Omit<RegionProberOptions, 'link'> {
+  readonly endpoints: readonly string[];
+  /** Also use the endpoints that nodes tell of. */
+  readonly discover: boolean;
+  /** Consistent calls may be carried out elsewhere while the home region is gone. */
+  readonly failover: boolean;
+  readonly graceMs: number;
+  readonly readGraceMs: number;
+  readonly inFlightMax: number;
+  readonly inFlightBytesMax: number;
+  /** See {@link Regions.pinnedTo}. */
+  readonly pinned?: { readonly region: RegionId; readonly parent: Regions };
+}
+
+/**
+ * Open requests that watches leave to calls, or half of them all. There are nodes that count both as one, and as watches do not
+ * end by themselves, calls would wait for ever.
+ */
+const callsLeft = 24;
+const rejectAfterMs = 1;
+
+/**
+ * The regions of a cluster, as a client uses them: calls go to one of them, by a {@link Dispatcher} for each. Which one, its
+ * {@link RegionSelector} decides.
+ *
+ * The duty that everything here serves: a write that was sent to a region is repeated in that region only. When the region
+ * is given up the write is undecided, with a ticket; everything else goes on in another region, but what is of one region.
+ */
+export class Regions {
+  readonly #host: Host;
+  readonly #options: RegionsOptions;
+  /** All regions' endpoints. Pinned siblings share them. */
+  readonly #cluster: Directory;
+  readonly #directory: Endpoints;
+  readonly #token: SessionToken;
+  readonly #prober: RegionProber;
+  readonly #lanes = new Map<RegionId, Dispatcher>();
+  readonly #selector: RegionSelector;
+  readonly #retryBudget = new RetryBudget();
+  /** The next result for rejected reads and for rejected writes. */
+  readonly #rejections: (Promise<CallResult> | undefined)[] = [];
+  #callCount = 0;
+  readonly #streams = new Set<StreamEntry>();
+  #bytes = 0;
+  #closed = false;
+  readonly onWelcome: Set<(welcome: WelcomeMessage) => void> = new Set();
+  readonly onFailure: Set<(end: LinkEnd, url: string) => void> = new Set();
+  readonly onMembers: Set<(members: MembersMessage) => void> = new Set();
+  /** Some region is connected. */
+  readonly onLaneUp: Set<(lane: Dispatcher) => void> = new Set();
+  /** Calls go to this region now. */
+  readonly onMove: Set<(region: RegionId) => void> = new Set();
+
+  constructor(host: Host, options: RegionsOptions, token: SessionToken) {
+    this.#host = host;
+    this.#options = options;
+    this.#token = token;
+    const { endpoints, discover, pinned } = options;
+    this.#cluster = pinned === undefined ? new Directory(endpoints, discover) : pinned.parent.#cluster;
+    this.#directory = pinned === undefined ? this.#cluster : new RegionDirectory(pinned.region, this.#cluster);
+    const urlsOf = (region: RegionId | null): readonly string[] => this.#directory.urlsOf(region);
+    this.#prober = new RegionProber(
+      host,
+      { ...options, link: options },
+      {
+        urlsOf,
+        onChange: () => {
+          this.#selector.decide();
+        },
+        onProbed: (url, { welcome }) => {
+          this.#tell(welcome.region, welcome, url);
+        },
+      },
+    );
+    this.#selector = new RegionSelector(host, options, {
+      prober: this.#prober,
+      first: this.#newLane(pinned?.region ?? null),
+      around: {
+        regions: () => this.#directory.regions,
+        urlsOf,
+        lanes: () => this.#all(),
+        laneOf: (region) => this.#laneOf(region),
+        onMove: (from, lost) => {
+          this.#moved(from, lost);
+        },
+        onGone: (lane) => {
+          this.#evacuate(lane, true);
+        },
+      },
+    });
+  }
+
+  start(): void {
+    this.#current.wanted = true;
+  }
+
+  /** Of the region that calls go to; null before the first one. */
+  get welcome(): WelcomeMessage | null {
+    return this.#current.welcome ?? this.#options.pinned?.parent.welcome ?? null;
+  }
+
+  get endpoint(): string | null {
+    return this.#current.endpoint;
+  }
+
+  get region(): RegionId | null {
+    return this.#current.region;
+  }
+
+  /** The region that consistent calls speak for; '' before it is settled. */
+  get home(): RegionId {
+    return this.#selector.home ?? this.#options.pinned?.region ?? ('' as RegionId);
+  }
+
+  get failover(): boolean {
+    return this.#options.failover;
+  }
+
+  /** Best first. */
+  get known(): readonly {
+    readonly region: RegionId;
+    readonly roundTripMs: number | null;
+    readonly current: boolean;
+  }[] {
+    return this.#selector.ranked().map((region) => ({
+      ...this.#prober.distance(region),
+      current: region === this.#current.region,
+    }));
+  }
+
+  get token(): SessionToken {
+    return this.#token;
+  }
+
+  moveOn(): void {
+    this.#current.moveOn();
+  }
+
+  /** Which of the regions that the given endpoints name is the nearest. */
+  async nearest(): Promise<RegionId> {
+    const current = this.#current.region as RegionId;
+    const others = this.#directory.givenBeside(current);
+    if (others.length === 0) return current;
+    return nearestOf(
+      { host: this.#host, options: this.#options },
+      {
+        current,
+        others,
+        order: () => this.#directory.regions,
+        measure: (done) => {
+          this.#current.measure(done);
+        },
+        onProbed: (url, { welcome, roundTripMs }) => {
+          this.#tell(welcome.region, welcome, url);
+          this.#prober.note(welcome.region, roundTripMs);
+        },
+      },
+    );
+  }
+
+  /** From now on calls speak for that region. */
+  settle(home: RegionId): void {
+    this.#selector.settle(home);
+  }
+
+  /** Replaces the home region, and moves what was waiting for the old one. */
+  setHome(home: RegionId): void {
+    const old = this.home;
+    if (this.#closed) throw new SkerryError({ code: 'CLOSED', definite: true });
+    if (home === old) return;
+    if (!this.#directory.regions.includes(home)) throw this.#unknown(home);
+    this.#selector.settle(home);
+    const { calls, streams } = this.#laneOf(old).evacuate(true, followsHome);
+    for (const entry of calls) {
+      if (entry.request.region !== null) entry.request = { ...entry.request, region: home };
+      this.#current.take(entry);
+    }
+    for (const entry of streams) this.#current.open(entry);
+  }
+
+  /**
+   * Returns a sibling that sends everything to `region`, and connects only while it is in use. It has its own session, because a
+   * session that has seen a region's latest writes would make reads elsewhere wait for them, in vain if that region is lost.
+   */
+  pinnedTo(region: RegionId): Regions {
+    const options = { ...this.#options, failover: false, catchUpMs: 0, pinned: { region, parent: this } };
+    const pinned = new Regions(this.#host, options, new SessionToken());
+    if (this.#closed) pinned.close();
+    return pinned;
+  }
+
+  /** `finish` turns the result into the promise's value. If it throws, the promise rejects. */
+  call<T>(request: CallRequest, finish: (result: CallResult) => T | PromiseLike<T>): Promise<T> {
+    const refusal = this.#refusalOf(request);
+    if (refusal !== null) return Promise.reject(refusal);
+    const { write, repeatable, timeoutMs, operation } = request;
+    const dispatcher = this.#laneFor(request);
+    if (dispatcher.rejectsOnArrival(request)) return this.#rejection(write).then(finish);
+    const graceMs = write ? this.#options.graceMs : this.#options.readGraceMs;
+    const retryBudget = isRenewal(operation) ? undefined : this.#retryBudget;
+    const nowMs = this.#host.nowMs();
+    const call = new Call({ write, repeatable, timeoutMs, graceMs, random: this.#host.random, retryBudget }, nowMs);
+    this.#callCount++;
+    this.#bytes += request.bytes;
+    return new Promise((resolve, reject) => {
+      const entry = new CallEntry(request, call, (result) => {
+        try {
+          resolve(finish(this.#ended(request, result)));
+        } catch (error) {
+          reject(error as Error);
+        }
+      });
+      if (request.signal !== undefined) entry.watchSignal(request.signal);
+      dispatcher.take(entry, nowMs);
+    });
+  }
+
+  /** Rejected calls share one result. It waits for a timer, because a caller that retries in a loop would block the event loop. */
+  #rejection(write: boolean): Promise<CallResult> {
+    return (this.#rejections[Number(write)] ??= this.#rejectSoon(write));
+  }
+
+  async #rejectSoon(write: boolean): Promise<CallResult> {
+    await new Promise<void>((resolve) => this.#host.setTimer(rejectAfterMs, resolve));
+    this.#rejections[Number(write)] = undefined;
+    const settlement = { kind: 'expired', outcome: write ? 'notApplied' : null } as const;
+    return { settlement, ticket: null, region: null, behind: false, sentMs: null };
+  }
+
+  /** Throws if the call failed. */
+  #ended(request: CallRequest, result: CallResult<Settlement>): CallResult {
+    const { settlement, ticket, region } = result;
+    this.#callCount--;
+    this.#bytes -= request.bytes;
+    if (settlement.kind === 'answer') this.#retryBudget.earn();
+    if (settlement.kind !== 'failed') return result as CallResult;
+    const detail = detailFrom(settlement, { region, home: this.home });
+    throw new SkerryError({ ...settlement, detail, region, ...(ticket === null ? {} : { ticket }) });
+  }
+
+  #refusalOf(request: CallRequest): SkerryError | null {
+    const { signal, bytes } = request;
+    const region = request.region ?? this.#options.pinned?.region;
+    if (this.#closed || signal?.aborted === true)
+      return new SkerryError({ code: this.#closed ? 'CLOSED' : 'ABORTED', definite: true });
+    const { inFlightMax, inFlightBytesMax } = this.#options;
+    const tooLarge = refusalOfSize(request, this.welcome?.limits ?? null, inFlightBytesMax);
+    if (tooLarge !== null) return new SkerryError(tooLarge);
+    const isFull = this.#callCount >= inFlightMax || this.#bytes + bytes > inFlightBytesMax;
+    if (isFull && !isRenewal(request.operation)) {
+      const open = `this client has ${this.#callCount} open calls with ${this.#bytes} bytes`;
+      const detail = `${open}; to allow more, raise inFlightMax (${inFlightMax}) or inFlightBytesMax (${inFlightBytesMax})`;
+      return new SkerryError({ code: 'OVERLOADED', detail });
+    }
+    const isConnected = region === this.#current.region && this.#current.isUp;
+    return region === this.home && !isConnected && this.#isUnknown(region) ? this.#unknown(region) : null;
+  }
+
+  /** Returns what ends it. */
+  open(stream: Stream): () => void {
+    const entry: StreamEntry = { stream, requestId: null, route: null, unchecked: [], isBehind: false };
+    if (this.#closed) {
+      stream.onClosed(new SkerryError({ code: 'CLOSED', definite: true }));
+      return () => {};
+    }
+    const { requestsOpenMax } = this.welcome?.limits ?? { requestsOpenMax: Number.POSITIVE_INFINITY };
+    if (this.#streams.size >= Math.max(requestsOpenMax / 2, requestsOpenMax - callsLeft)) {
+      const detail = `this client has reached its limit of ${this.#streams.size} open watches`;
+      stream.onClosed(new SkerryError({ code: 'LIMIT_EXCEEDED', detail }));
+      return () => {};
+    }
+    const { home } = this;
+    if (stream.staysHome && !(home === this.#current.region && this.#current.isUp) && this.#isUnknown(home)) {
+      stream.onClosed(this.#unknown(home));
+      return () => {};
+    }
+    this.#streams.add(entry);
+    (stream.staysHome && home !== this.#current.region ? this.#laneOf(home) : this.#current).open(entry);
+    return () => {
+      this.#streams.delete(entry);
+      for (const lane of this.#all()) if (lane.endStream(entry)) return;
+    };
+  }
+
+  /** Asks again after an error that passes. */
+  reopen(stream: Stream): void {
+    for (const entry of this.#streams) {
+      if (entry.stream === stream) for (const lane of this.#all()) if (lane.reopen(entry)) return;
+    }
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#selector.close();
+    this.#prober.close();
+    for (const lane of this.#all()) lane.close();
+    for (const { stream } of this.#streams) stream.onClosed(new SkerryError({ code: 'CLOSED', definite: true }));
+    this.#streams.clear();
+  }
+
+  /** Calls go there. */
+  get #current(): Dispatcher {
+    return this.#selector.current;
+  }
+
+  #all(): Set<Dispatcher> {
+    return new Set([this.#current, ...this.#lanes.values()]);
+  }
+
+  #isUnknown(region: RegionId): boolean {
+    return this.#directory.urlsOf(region).length === 0;
+  }
+
+  #unknown(region: RegionId): SkerryError {
+    const known = this.#cluster.regions.join(', ');
+    return new SkerryError({
+      code: 'REGION_UNKNOWN',
+      detail: `no node of ${region} is known; known regions: ${known}`,
+    });
+  }
+
+  /** A ticket of a region that nobody knows is for the current one to call unknown. */
+  #laneFor({ region }: CallRequest): Dispatcher {
+    if (region === null || region === this.#current.region) return this.#current;
+    return region === this.home || this.#directory.regions.includes(region) ? this.#laneOf(region) : this.#current;
+  }
+
+  #laneOf(region: RegionId): Dispatcher {
+    let lane = this.#lanes.get(region);
+    if (lane === undefined) this.#lanes.set(region, (lane = this.#newLane(region)));
+    return lane;
+  }
+
+  #newLane(region: RegionId | null): Dispatcher {
+    return new Dispatcher(this.#host, this.#options, {
+      region,
+      token: this.#token,
+      urls: (of) => this.#directory.urlsOf(of),
+      roundTripMs: (of) => (this.#options.pinned?.parent ?? this).#prober.distance(of).roundTripMs,
+      listener: {
+        onUp: (of, welcome) => {
+          this.#up(of, welcome);
+        },
+        onMembers: (of, members) => {
+          this.#tell(of.region as RegionId, members, null);
+          if (of === this.#current) for (const listener of this.onMembers) listener(members);
+        },
+        onFailure: (of, end, url) => {
+          this.#selector.failed(of, url, end);
+          if (of === this.#current) for (const listener of this.onFailure) listener(end, url);
+        },
+        onForeign: (url, itsRegion) => {
+          this.#directory.note(url, itsRegion);
+          this.#selector.decide();
+        },
+        onTrouble: () => {
+          this.#selector.decide();
+        },
+      },
+    });
+  }
+
+  #up(lane: Dispatcher, welcome: WelcomeMessage): void {
+    if (!this.#lanes.has(welcome.region)) this.#lanes.set(welcome.region, lane);
+    this.#tell(welcome.region, welcome, lane.endpoint);
+    if (lane === this.#current) for (const listener of this.onWelcome) listener(welcome);
+    for (const listener of this.onLaneUp) listener(lane);
+    this.#selector.decide();
+  }
+
+  #tell(region: RegionId, told: Told, url: string | null): void {
+    if (url !== null) this.#directory.note(url, region);
+    this.#directory.tell(region, told);
+    this.#prober.setRegions(this.#directory.regions);
+  }
+
+  #moved(from: Dispatcher, lost: boolean): void {
+    this.#evacuate(from, lost);
+    const { region, welcome } = this.#current;
+    for (const listener of this.onMove) listener(region as RegionId);
+    if (welcome !== null) for (const listener of this.onWelcome) listener(welcome);
+  }
+
+  #evacuate(from: Dispatcher, lost: boolean): void {
+    const { calls, streams } = from.evacuate(lost);
+    for (const entry of calls) this.#current.take(entry);
+    for (const entry of streams) this.#current.open(entry);
+  }
+}

@@ -1,0 +1,243 @@
+import type { Answer } from '@skerry/protocol';
+import { describe, expect, it } from 'vitest';
+import type { Client } from '../client.ts';
+import type { ConnectOptions } from '../connect.ts';
+import { applied, FakeCluster, keyAnswer, track } from '../testing/fake-cluster.ts';
+
+const layout = { 'region-1': ['a', 'b', 'c'], 'region-2': ['d', 'e'], 'region-3': ['f'] };
+
+async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cluster: FakeCluster; db: Client }> {
+  const cluster = new FakeCluster(layout);
+  const db = await cluster.connect({ endpoints: ['ws://a'], ...options });
+  cluster.onRequest = ({ request }): Answer => (request.operation.kind === 'get' ? keyAnswer({}) : applied);
+  return { cluster, db };
+}
+
+function delay(cluster: FakeCluster, region: string, ms: number): void {
+  for (const node of cluster.nodesOf(region)) cluster.delaysMs.set(node, ms);
+}
+
+/** Every region in which calls were answered while `during` ran; one call each 20 ms. */
+async function askedDuring(
+  cluster: FakeCluster,
+  db: Client,
+  during: () => Promise<void>,
+): Promise<Set<string | null | undefined>> {
+  const regions = new Set<string | null | undefined>();
+  let ended = false;
+  const next = (): void => {
+    if (ended) return;
+    void db.set('k', 'v').then(({ region }) => regions.add(region));
+    cluster.host.setTimer(20, next);
+  };
+  next();
+  await during();
+  ended = true;
+  return regions;
+}
+
+describe('a client stays in its home region', () => {
+  it('when a busy moment makes that look far, and after it', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      delay(cluster, 'region-1', 54);
+      await cluster.host.advance(200_000);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+  });
+
+  it('when one of its nodes is killed while this process hardly runs', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      await cluster.host.advance(100);
+      cluster.dead.add('a');
+      cluster.cut('a');
+      for (let turn = 0; turn < 20; turn++) await cluster.host.pause(450);
+      await cluster.host.advance(1_000);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+    expect(db.connection?.region).toBe('region-1');
+  });
+
+  it('when one of its nodes is killed on a machine that is busy', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      await cluster.host.advance(100);
+      delay(cluster, 'region-1', 320);
+      cluster.dead.add('a');
+      cluster.cut('a');
+      await cluster.host.advance(3_000);
+      delay(cluster, 'region-1', 0);
+      await cluster.host.advance(2_000);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+  });
+
+  it('when this process stood still while the region was restarted', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      cluster.kill('region-1');
+      await cluster.host.advance(900);
+      cluster.revive('region-1');
+      await cluster.host.pause(30_000);
+      await cluster.host.advance(1_500);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+  });
+
+  it('when all of its nodes are paused for two seconds', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      cluster.blackHole('region-1');
+      await cluster.host.advance(2_000);
+      cluster.revive('region-1');
+      await cluster.host.advance(2_000);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+  });
+
+  it('when two of its nodes are killed and the third is paused', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      for (const node of ['a', 'b']) {
+        cluster.dead.add(node);
+        cluster.cut(node);
+      }
+      cluster.unreachable.add('c');
+      await cluster.host.advance(2_000);
+      cluster.revive('region-1');
+      await cluster.host.advance(2_000);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+  });
+
+  it('when its own network was down, and another region answers first again', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      for (const region of Object.keys(layout)) cluster.blackHole(region);
+      await cluster.host.advance(20_000);
+      cluster.revive('region-2');
+      await cluster.host.advance(400);
+      cluster.revive('region-1');
+      await cluster.host.advance(5_000);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+  });
+
+  it('when all of it is slow', async () => {
+    const { cluster, db } = await setUp();
+    const asked = await askedDuring(cluster, db, async () => {
+      delay(cluster, 'region-1', 800);
+      await cluster.host.advance(20_000);
+      delay(cluster, 'region-1', 0);
+      await cluster.host.advance(2_000);
+    });
+    expect(asked).toEqual(new Set(['region-1']));
+  });
+});
+
+describe('a client leaves its home region', () => {
+  it('within one and a half seconds when all of its processes are dead', async () => {
+    const { cluster, db } = await setUp();
+    cluster.kill('region-1');
+    await cluster.host.settle();
+    const set = track(db.set('k', 'v'));
+    await cluster.host.advance(950);
+    expect(set.done).toBe(false);
+    await cluster.host.advance(550);
+    expect(set.value).toMatchObject({ outcome: 'applied', region: 'region-2' });
+  });
+
+  it('within four seconds when nothing comes from it any more', async () => {
+    const { cluster, db } = await setUp();
+    cluster.blackHole('region-1');
+    const get = track(db.get('k'));
+    await cluster.host.advance(3_000);
+    expect(get.done).toBe(false);
+    await cluster.host.advance(1_000);
+    expect(get.value).toMatchObject({ valid: true, region: 'region-2' });
+  });
+
+  it('also when this process is always late', async () => {
+    const { cluster, db } = await setUp();
+    cluster.kill('region-1');
+    await cluster.host.settle();
+    const set = track(db.set('k', 'v'));
+    for (let turn = 0; turn < 60; turn++) await cluster.host.pause(150);
+    expect(set.value).toMatchObject({ region: 'region-2' });
+  });
+
+  it('and comes back when that is well', async () => {
+    const { cluster, db } = await setUp();
+    cluster.kill('region-1');
+    await cluster.host.advance(1_500);
+    expect([db.home, db.connection?.region]).toEqual(['region-1', 'region-2']);
+    // However near the other one is.
+    delay(cluster, 'region-1', 80);
+    cluster.revive('region-1');
+    await cluster.host.advance(20_000);
+    expect(db.connection?.region).toBe('region-1');
+  });
+
+  it('with a region that it was told to begin in, though that is not there', async () => {
+    const cluster = new FakeCluster(layout);
+    cluster.kill('region-3');
+    const connecting = track(cluster.connect({ endpoints: ['ws://a'], region: 'region-3' }));
+    await cluster.host.advance(1_500);
+    expect([connecting.value?.home, connecting.value?.connection?.region]).toEqual(['region-3', 'region-1']);
+  });
+});
+
+describe('the home region', () => {
+  it('is the nearest of those that the endpoints name', async () => {
+    const cluster = new FakeCluster(layout);
+    delay(cluster, 'region-1', 80);
+    delay(cluster, 'region-3', 30);
+    const connecting = track(cluster.connect({ endpoints: ['ws://a', 'ws://f'] }));
+    await cluster.host.advance(1_000);
+    expect(connecting.value?.home).toBe('region-3');
+  });
+
+  it('is that of the first endpoint where a busy machine makes all pings slow now and then', async () => {
+    const cluster = new FakeCluster(layout);
+    delay(cluster, 'region-1', 12);
+    delay(cluster, 'region-2', 1);
+    const connecting = track(cluster.connect({ endpoints: ['ws://a', 'ws://d'] }));
+    // The second region's turn to be slow comes later.
+    cluster.host.setTimer(3, () => {
+      delay(cluster, 'region-2', 30);
+    });
+    await cluster.host.advance(1_000);
+    expect(connecting.value?.home).toBe('region-1');
+  });
+
+  it('is that of the first endpoint where another one was only faster to take the connection', async () => {
+    const cluster = new FakeCluster(layout);
+    delay(cluster, 'region-1', 180);
+    const connecting = track(cluster.connect({ endpoints: ['ws://a', 'ws://d'] }));
+    cluster.host.setTimer(150, () => {
+      delay(cluster, 'region-1', 1);
+    });
+    await cluster.host.advance(1_500);
+    expect(cluster.dials.slice(0, 2)).toEqual(['a', 'd']);
+    expect(connecting.value?.home).toBe('region-1');
+  });
+
+  it('is that of the first endpoint where others are about as far, or do not answer', async () => {
+    const cluster = new FakeCluster(layout);
+    cluster.blackHole('region-3');
+    const connecting = track(cluster.connect({ endpoints: ['ws://a', 'ws://d', 'ws://f'] }));
+    await cluster.host.advance(60);
+    expect(connecting.value?.home).toBe('region-1');
+  });
+
+  it('that nobody knows gets no call that is for it alone, and says so', async () => {
+    const { db } = await setUp({ region: 'elsewhere' });
+    expect([db.home, db.connection?.region]).toEqual(['elsewhere', 'region-1']);
+    await expect(db.set('k', 'v', { failover: false })).rejects.toMatchObject({
+      code: 'REGION_UNKNOWN',
+      definite: true,
+      detail: expect.stringMatching(/elsewhere.*region-1, region-2, region-3/),
+    });
+  });
+});

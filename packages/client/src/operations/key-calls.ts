@@ -1,0 +1,188 @@
+import { isWellFormed, type RegionId } from '@skerry/base';
+import { checkOperation, ProtocolError, queueOf, type ControlOperation, type Operation } from '@skerry/protocol';
+import { expect } from '../answers.ts';
+import { checkKinds } from '../arguments.ts';
+import { SkerryError } from '../errors.ts';
+import { isOfHome } from '../failover/of-home.ts';
+import type { CallRequest, CallResult } from '../dispatch/call-entry.ts';
+import type { Regions } from '../failover/regions.ts';
+import { SeenVersions } from '../session/seen.ts';
+import { isQuorumless, traitsOf } from '../dispatch/traits.ts';
+import type { CallOptions, CatchUpOptions, MessageOptions, ReadOptions, RegionCount, UpdateOptions } from '../types.ts';
+import { requireFresh } from './staleness.ts';
+import { regionCountOf } from './region-count.ts';
+import type { KeyResult } from '../values.ts';
+
+const timeoutMsDefault = 1_000;
+
+export type ReadOfKey = Extract<Operation, { readonly kind: 'get' | 'read' }>;
+type OperationOnKey = Extract<Operation, { readonly key: string }>;
+
+export interface CallDefaults {
+  readonly seenKeysMax: number;
+  readonly regions: RegionCount;
+}
+
+export type Confirmation = Required<Pick<KeyResult, 'valid' | 'timeout' | 'replicatedTo'>>;
+
+function withMessage(operation: Operation | ControlOperation, message: string): Operation | ControlOperation {
+  if (!isWellFormed(message))
+    throw new SkerryError({ code: 'BAD_REQUEST', detail: 'the message has a lone surrogate' });
+  const { kind } = operation;
+  return kind === 'set' || kind === 'delete' || kind === 'swap' || kind === 'txn'
+    ? { ...operation, message }
+    : operation;
+}
+
+/** Shapes a result as nothing but itself. */
+export function itself<T>(value: T): T {
+  return value;
+}
+
+/**
+ * Calls, and what is known of the keys they were about. Each makes one promise, whatever is made of its result: a second
+ * one for each layer takes more time than the rest of a call.
+ */
+export class KeyCalls {
+  readonly #regions: Regions;
+  readonly #seen: SeenVersions;
+  readonly #regionCount: RegionCount;
+
+  constructor(regions: Regions, { seenKeysMax, regions: regionCount }: CallDefaults) {
+    this.#regionCount = regionCount;
+    this.#regions = regions;
+    this.#seen = new SeenVersions(seenKeysMax);
+  }
+
+  /** What is read, and not older than what this client saw of the key, or `behind`; as `shape` makes it. */
+  read<T>(operation: ReadOfKey, options: ReadOptions, shape: (answer: KeyResult) => T): Promise<T> {
+    const { key, consistent } = operation;
+    return this.#regions.call(this.#requestOf(operation, options, null), (result) => {
+      const answer = this.#keyResult(operation, result);
+      if (!consistent && answer.valid) requireFresh(answer.stalenessMs, options);
+      if (!consistent && answer.valid && this.#seen.isBehind(key, answer.version))
+        return this.#catchUp(operation, answer, options).then(shape);
+      if (answer.valid) this.#seen.note(key, answer.version, consistent && answer.behind !== true);
+      return shape(answer);
+    });
+  }
+
+  /** A local read went back. The region's quorum may know better, if there is one to ask in time. */
+  async #catchUp(
+    { r: _, ...operation }: ReadOfKey,
+    local: KeyResult,
+    { timeoutMs = timeoutMsDefault, signal }: ReadOptions,
+  ): Promise<KeyResult> {
+    const answer = await this.call(
+      { ...operation, consistent: true },
+      {
+        blocking: false,
+        // There is an answer already: what is asked here is not worth a wait without an end.
+        timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : timeoutMsDefault,
+        // Nor one for a home region that is gone: the caller asked for no quorum.
+        failover: true,
+        regions: 1,
+        ...(signal === undefined ? {} : { signal }),
+      },
+      itself,
+    );
+    if (!answer.valid) return { ...local, behind: true };
+    this.#seen.note(operation.key, answer.version, true);
+    return this.#seen.isBehind(operation.key, answer.version) ? { ...answer, behind: true } : answer;
+  }
+
+  call<T>(
+    operation: OperationOnKey,
+    options: CallOptions,
+    shape: (answer: KeyResult) => T | PromiseLike<T>,
+  ): Promise<T> {
+    return this.#regions.call(this.#requestOf(operation, options, null), (result) =>
+      shape(this.#keyResult(operation, result)),
+    );
+  }
+
+  #keyResult(operation: OperationOnKey, { settlement, ticket, region, behind }: CallResult): KeyResult {
+    if (settlement.kind === 'expired') {
+      const { outcome } = settlement;
+      if (outcome === null) return { valid: false, timeout: true, value: null, version: null, region };
+      const expired = { valid: false, timeout: true, value: null, version: null, region, outcome };
+      return ticket === null ? expired : { ...expired, ticket };
+    }
+    const given = expect(settlement.answer, 'key');
+    // The decoded response belongs to this call, and copying it would cost more than decoding it did.
+    const answer: { -readonly [Name in keyof KeyResult]: KeyResult[Name] } = given as KeyResult & typeof given;
+    answer.region = region;
+    if (behind && !given.timeout) answer.behind = true;
+    if (operation.kind !== 'get' && operation.kind !== 'read' && answer.version !== null)
+      this.#seen.note(operation.key, answer.version, answer.receipt === undefined && answer.behind !== true);
+    if (!isQuorumless(operation)) {
+      if (ticket !== null) answer.ticket ??= ticket;
+    } else if (answer.ticket !== undefined) delete answer.ticket;
+    return answer;
+  }
+
+  /** Any operation, of any region or of one alone. It is looked at as a node would: rare ones are not worth checks of their own. */
+  ask(
+    operation: Operation | ControlOperation,
+    options: CallOptions & CatchUpOptions,
+    region: RegionId | null,
+  ): Promise<CallResult> {
+    const request = this.#requestOf(operation, options, region);
+    checkKinds(operation);
+    try {
+      checkOperation(operation);
+    } catch (error) {
+      if (error instanceof ProtocolError) throw new SkerryError({ code: error.code, detail: error.detail });
+      throw error;
+    }
+    return this.#regions.call(request, itself);
+  }
+
+  /**
+   * Completes a write with `regions` that found its work already done, because an earlier attempt may have timed out before other regions
+   * confirmed it. Returns null if the call waits for no other region.
+   */
+  async confirm({ consistent = true, regions, ...options }: UpdateOptions): Promise<Confirmation | null> {
+    const count = regions ?? this.#regionCount;
+    if (!consistent || count === 1) return null;
+    const { settlement } = await this.ask({ kind: 'replicated' }, { ...options, regions: count, catchUpMs: 0 }, null);
+    const { timeout, replicatedTo } =
+      settlement.kind === 'expired' ? { timeout: true, replicatedTo: [] } : expect(settlement.answer, 'replicated');
+    return { valid: !timeout, timeout, replicatedTo };
+  }
+
+  /** A consistent answer that did not come as that of a call on one key. */
+  saw(key: string, version: string | null): void {
+    this.#seen.note(key, version, true);
+  }
+
+  #requestOf(
+    given: Operation | ControlOperation,
+    options: CallOptions & CatchUpOptions & MessageOptions,
+    region: RegionId | null,
+  ): CallRequest {
+    checkKinds(options);
+    const { blocking = true, timeoutMs = timeoutMsDefault, catchUpMs, signal, failover, message } = options;
+    const operation = message == null ? given : withMessage(given, message);
+    const traits = traitsOf(operation, this.#regions.welcome?.partitionCount ?? 1);
+    const { partition, others, write, resolvable, repeatable, patient, shows, byLeader, bytes } = traits;
+    return {
+      operation,
+      regions: regionCountOf(operation, options.regions, this.#regionCount),
+      timeoutMs: blocking || timeoutMs === Number.POSITIVE_INFINITY ? null : timeoutMs,
+      queue: queueOf(operation, partition),
+      catchUpMs: catchUpMs ?? null,
+      signal: signal ?? undefined,
+      region: region ?? (isOfHome(operation, failover ?? this.#regions.failover) ? this.#regions.home : null),
+      partition,
+      others,
+      write,
+      resolvable,
+      repeatable,
+      patient,
+      shows,
+      byLeader,
+      bytes: bytes + 3 * (message?.length ?? 0),
+    };
+  }
+}

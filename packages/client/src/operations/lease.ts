@@ -1,0 +1,167 @@
+import { randomFloat } from '@skerry/base';
+import type { Host } from '../host.ts';
+import { SkerryError } from '../errors.ts';
+
+/** Options for `db.lease()`. */
+export interface LeaseOptions {
+  /**
+   * Selects the lease's partition. You can attach this key and any other key of the same partition, even after that
+   * partition splits.
+   */
+  readonly key: string;
+  /** The lease ID: 1 to 64 characters from `[A-Za-z0-9._-]`. The default is a random ID. */
+  readonly id?: string;
+  /** Aborts the request for the lease, which then rejects with `ABORTED`. */
+  readonly signal?: AbortSignal;
+}
+
+/** Calls that a lease makes; `false` as keep-alive's answer: not known, try again. */
+export interface LeaseCalls {
+  readonly keepAlive: (signal: AbortSignal) => Promise<boolean>;
+  /** Not waited for when `signal` is aborted. */
+  readonly revoke: (signal: AbortSignal) => Promise<void>;
+}
+
+/**
+ * A lease, which the client renews in the background until it is revoked or lost, or the client is closed.
+ *
+ * The client considers the lease lost one TTL after it sent the last successful renewal. The region counts the TTL from
+ * when that renewal committed, which is later, so the client gives up the lease before the region expires it.
+ */
+export class Lease {
+  /** The lease ID. Pass it as the `lease` option of a write to attach the key to this lease. */
+  readonly id: string;
+  /** The key that selects the lease's partition. */
+  readonly key: string;
+  /** The time to live (TTL), in milliseconds. */
+  readonly ttlMs: number;
+  readonly #host: Host;
+  readonly #calls: LeaseCalls;
+  readonly #lost = new AbortController();
+  readonly #stopped = new AbortController();
+  #validUntilMs: number;
+  #cancelTimer: (() => void) | null = null;
+  /** Asked to be told of the next renewal. */
+  #waiting: ((renewed: boolean) => void)[] = [];
+
+  /** Use `db.lease()` to create a lease. `grantedMs` is the time at which the grant request was sent. */
+  constructor(
+    what: { id: string; key: string; ttlMs: number },
+    { host, calls, grantedMs }: { host: Host; calls: LeaseCalls; grantedMs: number },
+  ) {
+    this.id = what.id;
+    this.key = what.key;
+    this.ttlMs = what.ttlMs;
+    this.#host = host;
+    this.#calls = calls;
+    this.#validUntilMs = grantedMs + what.ttlMs;
+    this.#schedule();
+  }
+
+  /**
+   * A signal that aborts as soon as the lease may have expired. Its reason is a {@link SkerryError} with the code
+   * `LEASE_NOT_FOUND`. It does not abort after `revoke()` or `stop()`.
+   */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** True while the lease is certain to be valid. */
+  get held(): boolean {
+    return !this.#stopped.signal.aborted && !this.#lost.signal.aborted && this.#host.nowMs() < this.#validUntilMs;
+  }
+
+  /** How long the lease is certain to remain valid without a renewal, in milliseconds. 0 means it may have expired. */
+  get remainingMs(): number {
+    return this.held ? this.#validUntilMs - this.#host.nowMs() : 0;
+  }
+
+  /** Resolves with true after the next renewal, or with false if the lease is lost, stopped or revoked first. */
+  async renewed(): Promise<boolean> {
+    if (this.#stopped.signal.aborted || this.#lost.signal.aborted) return false;
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+    });
+  }
+
+  /**
+   * Revokes the lease, which deletes the keys attached to it. If the region is unreachable, the call returns when the
+   * TTL has passed, and the lease expires on its own.
+   */
+  async revoke(): Promise<void> {
+    this.stop();
+    const over = new AbortController();
+    const cancel = this.#host.setTimer(Math.max(0, this.#validUntilMs - this.#host.nowMs()), () => {
+      over.abort();
+    });
+    try {
+      await this.#calls.revoke(over.signal);
+    } catch (error) {
+      if (!over.signal.aborted) throw error;
+    } finally {
+      cancel();
+    }
+  }
+
+  /** Stops renewing the lease, which then expires after its TTL. */
+  stop(): void {
+    this.#cancelTimer?.();
+    this.#stopped.abort();
+    this.#tell(false);
+  }
+
+  #schedule(): void {
+    const nowMs = this.#host.nowMs();
+    // Somewhere between a fourth and a third of its time: thousands that were granted together are not renewed at once for ever.
+    const left = 2 / 3 + randomFloat(this.#host.random) / 12;
+    const renewMs = this.#validUntilMs - left * this.ttlMs;
+    this.#cancelTimer = this.#host.setTimer(Math.max(0, renewMs - nowMs), () => {
+      void this.#renew();
+    });
+  }
+
+  async #renew(): Promise<void> {
+    const sentMs = this.#host.nowMs();
+    const remainingMs = this.#validUntilMs - sentMs;
+    if (remainingMs <= 0) {
+      this.#lose('the lease was not renewed in time');
+      return;
+    }
+    const expired = new AbortController();
+    const cancelExpiry = this.#host.setTimer(remainingMs, () => {
+      expired.abort();
+    });
+    let renewed = false;
+    try {
+      renewed = await this.#calls.keepAlive(AbortSignal.any([expired.signal, this.#stopped.signal]));
+    } catch (error) {
+      if (error instanceof SkerryError && (error.code === 'LEASE_NOT_FOUND' || error.code === 'CLOSED'))
+        this.#lose(error.message);
+    }
+    cancelExpiry();
+    if (this.#stopped.signal.aborted || this.#lost.signal.aborted) return;
+    if (renewed) {
+      this.#validUntilMs = sentMs + this.ttlMs;
+      this.#schedule();
+      this.#tell(true);
+      return;
+    }
+    // Soon again, while there is time.
+    const pauseMs = Math.min(this.ttlMs / 10, Math.max(0, this.#validUntilMs - this.#host.nowMs()));
+    this.#cancelTimer = this.#host.setTimer(pauseMs, () => {
+      void this.#renew();
+    });
+  }
+
+  #lose(why: string): void {
+    this.#cancelTimer?.();
+    if (!this.#stopped.signal.aborted) this.#lost.abort(new SkerryError({ code: 'LEASE_NOT_FOUND', detail: why }));
+    this.#tell(false);
+  }
+
+  #tell(renewed: boolean): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const tell of waiting) tell(renewed);
+  }
+}

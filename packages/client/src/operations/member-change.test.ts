@@ -1,0 +1,42 @@
+import { nodeId } from '@skerry/base';
+import type { ErrorCode } from '@skerry/protocol';
+import { expect, it } from 'vitest';
+import { SkerryError } from '../errors.ts';
+import { untilChanged } from './member-change.ts';
+
+const spec = { node: nodeId('d'), peerUrl: '', clientUrl: '', adminUrl: '', learner: false, replica: null };
+const change = { add: [spec], remove: [nodeId('a')] };
+
+/** What is asked for while the region answers so, one after the other. */
+async function asked(codes: ErrorCode[]) {
+  const changes: number[][] = [];
+  await untilChanged(change, (left) => {
+    changes.push([left.add.length, left.remove.length]);
+    const code = codes.shift();
+    return code === undefined ? Promise.resolve() : Promise.reject(new SkerryError({ code }));
+  });
+  return changes;
+}
+
+it('asks again for what is left when the answer was lost', async () => {
+  expect(await asked(['CONNECTION_LOST', 'CONNECTION_LOST'])).toEqual([
+    [1, 1],
+    [1, 1],
+    [1, 1],
+  ]);
+  expect(await asked(['CONNECTION_LOST', 'MEMBER_EXISTS'])).toEqual([
+    [1, 1],
+    [1, 1],
+    [0, 1],
+  ]);
+  expect(await asked(['CONNECTION_LOST', 'MEMBER_UNKNOWN', 'MEMBER_EXISTS'])).toEqual([
+    [1, 1],
+    [1, 1],
+    [1, 0],
+  ]);
+});
+
+it('refuses what the region refused before any answer was lost', async () => {
+  await expect(asked(['MEMBER_UNKNOWN'])).rejects.toMatchObject({ code: 'MEMBER_UNKNOWN' });
+  await expect(asked(['CONNECTION_LOST', 'NO_LEADER'])).rejects.toMatchObject({ code: 'NO_LEADER' });
+});

@@ -1,0 +1,29 @@
+import type { NodeId } from '@skerry/base';
+import type { MemberSpec } from '@skerry/protocol';
+import { SkerryError } from '../errors.ts';
+
+export interface MemberChange {
+  readonly add: readonly MemberSpec[];
+  readonly remove: readonly NodeId[];
+}
+
+/**
+ * Asks for a change of members, and again while answers are lost with their connection: a node that hands over what it holds takes long to go. What
+ * was done by then, the region refuses to do once more.
+ */
+export async function untilChanged(change: MemberChange, ask: (change: MemberChange) => Promise<void>): Promise<void> {
+  let isRepeated = false;
+  for (let left = change; ;) {
+    try {
+      await ask(left);
+      return;
+    } catch (error) {
+      const code = error instanceof SkerryError ? error.code : null;
+      if (code === 'CONNECTION_LOST') isRepeated = true;
+      else if (isRepeated && code === 'MEMBER_EXISTS' && left.add.length === 1) left = { ...left, add: [] };
+      else if (isRepeated && code === 'MEMBER_UNKNOWN' && left.remove.length === 1) left = { ...left, remove: [] };
+      else throw error;
+      if (left.add.length + left.remove.length === 0) return;
+    }
+  }
+}

@@ -1,0 +1,34 @@
+import { signalOf } from '../answers.ts';
+import type { ReceiptStatus, ReceiptWaitOptions } from '../types.ts';
+
+/** A handle for tracking a quorum-less write, created by `db.receipt()`. */
+export class Receipt {
+  /** The receipt as a string. */
+  readonly text: string;
+  readonly #ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>;
+
+  constructor(text: string, ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>) {
+    this.text = text;
+    this.#ask = ask;
+  }
+
+  /** Returns the current state of the write. */
+  state(options: { readonly signal?: AbortSignal } = {}): Promise<ReceiptStatus> {
+    return this.#ask(false, signalOf(options));
+  }
+
+  /**
+   * Waits until a quorum has decided the write, so that its state is no longer `accepted`. With `regions`, it also waits
+   * until that many regions have the write.
+   */
+  wait(options: ReceiptWaitOptions = {}): Promise<ReceiptStatus> {
+    return this.#ask(true, options);
+  }
+
+  /** Yields the current state and, if that is `accepted`, the final state once it is known. */
+  async *changes(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ReceiptStatus, void, undefined> {
+    const first = await this.state(options);
+    yield first;
+    if (first.state === 'accepted') yield await this.wait(options);
+  }
+}

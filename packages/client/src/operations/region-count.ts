@@ -1,0 +1,25 @@
+import type { ControlOperation, Operation, RegionCount } from '@skerry/protocol';
+import { SkerryError } from '../errors.ts';
+
+/**
+ * The `regions` to send with an operation: the call's own, or else the client's default if it is a consistent read or write. Returns
+ * undefined for one region, which is an ordinary call.
+ */
+export function regionCountOf(
+  operation: Operation | ControlOperation,
+  given: RegionCount | null | undefined,
+  byDefault: RegionCount,
+): RegionCount | undefined {
+  if (given == null) return byDefault !== 1 && isConsistentCall(operation) ? byDefault : undefined;
+  if ('consistent' in operation && !operation.consistent)
+    throw new SkerryError({
+      code: 'BAD_REQUEST',
+      detail:
+        'regions cannot be combined with consistent: false; for a quorum-less write, use receipt.wait({ regions })',
+    });
+  return given === 1 ? undefined : given;
+}
+
+function isConsistentCall(operation: Operation | ControlOperation): boolean {
+  return 'consistent' in operation ? operation.consistent : ['swap', 'txn', 'purge'].includes(operation.kind);
+}

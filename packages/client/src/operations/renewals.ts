@@ -1,0 +1,131 @@
+import type { RegionId } from '@skerry/base';
+import { leasesPerRequestMax, partitionOf, type Answer, type ControlOperation, type Operation } from '@skerry/protocol';
+import { expect } from '../answers.ts';
+import type { CallResult } from '../dispatch/call-entry.ts';
+import { SkerryError } from '../errors.ts';
+import type { Host } from '../host.ts';
+
+/** A node that cannot renew several at once is not asked to again for so long. */
+const retryTogetherMs = 60_000;
+
+/** Requests under way; what becomes due meanwhile goes with the next one. */
+const askingMax = 2;
+
+/** A lease that is to be renewed now. */
+interface Due {
+  readonly lease: string;
+  readonly key: string;
+  /** Aborted when it is of no use any more. */
+  readonly signal: AbortSignal;
+  readonly resolve: (renewed: boolean) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Leases of one region and partition. */
+interface Group {
+  readonly region: RegionId | null;
+  due: Due[];
+  asking: number;
+}
+
+interface RenewalsHost {
+  readonly host: Host;
+  readonly partitionCount: () => number;
+  readonly ask: (
+    operation: Operation | ControlOperation,
+    signal: AbortSignal,
+    region: RegionId | null,
+  ) => Promise<CallResult>;
+}
+
+/** Renews the leases of a client, as many as there are with each request. */
+export class Renewals {
+  readonly #host: RenewalsHost;
+  readonly #groups: Map<string, Group> = new Map();
+  #togetherFromMs = 0;
+
+  constructor(host: RenewalsHost) {
+    this.#host = host;
+  }
+
+  /** False: not known, try again. Rejects with LEASE_NOT_FOUND when it has ended. */
+  renew(
+    { lease, key, region }: { lease: string; key: string; region: RegionId | null },
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const name = `${region} ${partitionOf(key, this.#host.partitionCount())}`;
+    let group = this.#groups.get(name);
+    if (group === undefined) this.#groups.set(name, (group = { region, due: [], asking: 0 }));
+    const { due } = group;
+    const renewed = new Promise<boolean>((resolve, reject) => {
+      due.push({ lease, key, signal, resolve, reject });
+      // Whoever it goes with may have longer to live.
+      signal.addEventListener('abort', () => resolve(false), { once: true });
+    });
+    if (group.asking < askingMax) void this.#askInTurn(group);
+    return renewed;
+  }
+
+  async #askInTurn(group: Group): Promise<void> {
+    group.asking++;
+    while (group.due.length > 0) {
+      const due = group.due.filter(({ signal }) => !signal.aborted);
+      const batch = due.slice(0, leasesPerRequestMax);
+      group.due = due.slice(leasesPerRequestMax);
+      const isTogether = batch.length > 1 && this.#host.host.nowMs() >= this.#togetherFromMs;
+      if (isTogether) await this.#askTogether(batch, group.region);
+      else await Promise.all(batch.map((one) => this.#askAlone(one, group.region)));
+    }
+    group.asking--;
+  }
+
+  async #askAlone({ lease, key, signal, resolve, reject }: Due, region: RegionId | null): Promise<void> {
+    try {
+      const { settlement } = await this.#host.ask({ kind: 'leaseKeepAlive', lease, key }, signal, region);
+      resolve(settlement.kind === 'answer' && expect(settlement.answer, 'lease').outcome === 'applied');
+    } catch (error) {
+      reject(error);
+    }
+  }
+
+  async #askTogether(batch: readonly Due[], region: RegionId | null): Promise<void> {
+    const [{ key }] = batch as [Due];
+    let answer: Extract<Answer, { kind: 'renewed' }> | null = null;
+    try {
+      const leases = batch.map(({ lease }) => lease);
+      const { settlement } = await this.#host.ask({ kind: 'renewLeases', leases, key }, unlessAllAbort(batch), region);
+      if (settlement.kind === 'answer') answer = expect(settlement.answer, 'renewed');
+    } catch (error) {
+      if (error instanceof SkerryError && error.code === 'UNKNOWN_OPERATION') {
+        this.#togetherFromMs = this.#host.host.nowMs() + retryTogetherMs;
+        await Promise.all(batch.map((one) => this.#askAlone(one, region)));
+        return;
+      }
+      for (const { reject } of batch) reject(error);
+      return;
+    }
+    const ended = new Set(answer?.ended);
+    for (const { lease, resolve, reject } of batch) {
+      if (ended.has(lease)) reject(gone());
+      else resolve(answer !== null && !answer.timeout);
+    }
+  }
+}
+
+function gone(): SkerryError {
+  return new SkerryError({ code: 'LEASE_NOT_FOUND', detail: 'the lease does not exist' });
+}
+
+/** Aborted once nobody of them waits any more. */
+function unlessAllAbort(batch: readonly Due[]): AbortSignal {
+  const all = new AbortController();
+  let left = batch.length;
+  const onAbort = (): void => {
+    if (--left === 0) all.abort();
+  };
+  for (const { signal } of batch) {
+    if (signal.aborted) onAbort();
+    else signal.addEventListener('abort', onAbort, { once: true });
+  }
+  return all.signal;
+}

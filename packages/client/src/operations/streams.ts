@@ -1,0 +1,133 @@
+import type { Answer } from '@skerry/protocol';
+import type { StreamEntry } from '../dispatch/call-entry.ts';
+import type { Host } from '../host.ts';
+import type { Link } from '../connection/link.ts';
+import type { OpenCalls } from '../dispatch/open-calls.ts';
+import type { Route } from '../dispatch/route.ts';
+import { isOld, type OldNodes } from '../session/old-nodes.ts';
+
+interface StreamsParts {
+  readonly open: OpenCalls;
+  readonly main: Route;
+  readonly oldNodes: OldNodes;
+  readonly catchUpMs: number;
+}
+
+/** Asked for at once; the next ones once the node has taken these in. */
+const begunAtOnce = 128;
+
+/** Watches of one region: each is asked for anew on every connection. */
+export class Streams {
+  readonly #host: Host;
+  readonly #parts: StreamsParts;
+  readonly #all = new Set<StreamEntry>();
+  #link: Link | null = null;
+  /** So many more may be asked for now. */
+  #room = begunAtOnce;
+  #held: StreamEntry[] = [];
+
+  constructor(host: Host, parts: StreamsParts) {
+    this.#host = host;
+    this.#parts = parts;
+  }
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  get isAnyBehind(): boolean {
+    for (const { isBehind } of this.#all) if (isBehind) return true;
+    return false;
+  }
+
+  /** Those that may go on in another region. */
+  movable(isHomeReplaced: boolean): StreamEntry[] {
+    return [...this.#all].filter(({ stream }) => isHomeReplaced || !stream.staysHome);
+  }
+
+  add(entry: StreamEntry): void {
+    this.#all.add(entry);
+  }
+
+  /** False: it is not here. */
+  resend(entry: StreamEntry, link: Link | null): boolean {
+    if (!this.#all.has(entry)) return false;
+    this.send(entry, link);
+    return true;
+  }
+
+  /** False: it is not here. */
+  delete(entry: StreamEntry): boolean {
+    return this.#all.delete(entry);
+  }
+
+  /** Gives each watch an error as if a node had sent it. */
+  fail(error: Extract<Answer, { readonly kind: 'error' }>): void {
+    for (const { stream } of [...this.#all]) stream.onAnswer(error);
+  }
+
+  clear(): void {
+    this.#all.clear();
+  }
+
+  sendAll(link: Link): void {
+    for (const entry of this.#all) this.send(entry, link);
+  }
+
+  /** Unless it was sent, or there is no connection. */
+  send(entry: StreamEntry, link: Link | null): void {
+    if (link?.welcome == null || entry.requestId !== null) return;
+    if (link !== this.#link) {
+      this.#link = link;
+      this.#room = begunAtOnce;
+      this.#held = [];
+    }
+    if (this.#room === 0) {
+      this.#held.push(entry);
+      return;
+    }
+    const { open, main, oldNodes, catchUpMs } = this.#parts;
+    const operation = entry.stream.operation(link.welcome.region);
+    const cursor = operation.kind === 'watch' ? operation.cursor : null;
+    if (cursor === '' && oldNodes.holdsState(entry, catchUpMs, () => this.resend(entry, main.link))) return;
+    if (--this.#room === 0) link.measure(() => this.#goOn(link));
+    const requestId = open.add(entry, this.#host.nowMs());
+    entry.isBehind = false;
+    const partitions = main.views.missing(entry.stream.partition);
+    // A watch that starts from now shows no state, and must not be delayed.
+    const waits = partitions.length > 0 && cursor !== null && !isOld(link);
+    entry.unchecked = waits ? [] : partitions;
+    const waitMs = Number.isFinite(catchUpMs) ? Math.ceil(catchUpMs) : null;
+    const after = { partitions, waitMs: main.views.node.stuck.has(entry.stream.partition) ? 0 : waitMs };
+    link.send({ kind: 'request', requestId, operation, timeoutMs: null, ...(waits && { after }) }, 256);
+  }
+
+  answered(entry: StreamEntry, answer: Answer): void {
+    const { open, main, oldNodes } = this.#parts;
+    const { partition, onAnswer } = entry.stream;
+    if (answer.kind !== 'watch') {
+      open.remove(entry);
+      return onAnswer(answer);
+    }
+    entry.isBehind = answer.behind === true;
+    main.views.token.fold(partition, main.views.node);
+    if (answer.reset === undefined || main.views.node.hasAll(entry.unchecked)) return onAnswer(answer);
+    if (answer.reset === 'last') oldNodes.whenCaughtUp(entry, () => this.#restart(entry));
+    onAnswer({ ...answer, behind: true });
+  }
+
+  #restart(entry: StreamEntry): void {
+    const { open, main } = this.#parts;
+    if (entry.requestId !== null) main.link?.send({ kind: 'cancel', requestId: entry.requestId }, 8);
+    open.remove(entry);
+    this.resend(entry, main.link);
+  }
+
+  #goOn(link: Link): void {
+    if (link !== this.#link) return;
+    const held = this.#held;
+    this.#held = [];
+    this.#room = begunAtOnce;
+    for (const entry of held) if (this.#all.has(entry)) this.send(entry, link);
+  }
+}

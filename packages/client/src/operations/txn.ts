@@ -1,0 +1,156 @@
+import type { Compare, Operation, Outcome, TxnOperation } from '@skerry/protocol';
+import { expect } from '../answers.ts';
+import type { CallResult } from '../dispatch/call-entry.ts';
+import type { TxnOptions, View } from '../types.ts';
+import { checkKey, toBytes, toBytesOrNull, toEntry } from '../values.ts';
+
+/**
+ * A condition on a key's value or version. Null means that the key does not exist. `relation` compares the key's
+ * current version with `version`, and defaults to `'='`.
+ */
+export type TxnCompare =
+  | { readonly key: string; readonly value: string | Uint8Array | null }
+  | { readonly key: string; readonly version: string | null; readonly relation?: '<' | '=' | '>' };
+
+/** An operation in a transaction. The `get`, `set` or `delete` field holds the key. */
+export type TxnAction =
+  | { readonly get: string }
+  | { readonly set: string; readonly value: string | Uint8Array; readonly lease?: string }
+  | { readonly delete: string };
+
+/**
+ * An atomic transaction over keys in any partitions. It is atomic and linearizable within the region that runs it, and
+ * its writes replicate to other regions afterwards.
+ */
+export interface Txn {
+  /** The conditions, all of which must hold. */
+  readonly if?: readonly TxnCompare[];
+  /** The operations to run if all conditions hold. */
+  readonly then?: readonly TxnAction[];
+  /** The operations to run otherwise. */
+  readonly else?: readonly TxnAction[];
+}
+
+/** The response to a transaction. */
+export interface TxnResponse<V = string> {
+  /** True if the transaction was applied, whichever branch it took. */
+  readonly valid: boolean;
+  /** True if the deadline passed before the transaction completed. Check `outcome`. */
+  readonly timeout: boolean;
+  /** Whether the transaction was applied. */
+  readonly outcome: Outcome;
+  /** True if all conditions held and `then` ran. Otherwise `else` ran, provided that `valid` is true. */
+  readonly succeeded: boolean;
+  /** One result for each operation that ran, in order. */
+  readonly results: readonly {
+    readonly key: string;
+    readonly value: V | null;
+    readonly version: string | null;
+    /** Holds the value if it is not UTF-8. Pass it to `notText()` to get the bytes. */
+    readonly view?: View<V>;
+  }[];
+  /** Identifies an `undecided` transaction. Pass it to `db.resolve()` to learn the outcome. */
+  readonly ticket?: string;
+  /** The region that responded, or null if none responded in time. */
+  readonly region?: string | null | undefined;
+  /** Set if the values that were compared or read may be older than what this session has already seen. */
+  readonly behind?: true;
+  /** With `regions`, the regions that are known to have the transaction's writes. */
+  readonly replicatedTo?: readonly string[];
+}
+
+/**
+ * Builds a transaction: `db.txn().if(…).then(…).else(…).commit()`. You can call `if`, `then` and `else` more than once.
+ * The builder is not a promise, and awaiting it without `commit()` throws a `TypeError`.
+ */
+export class TxnBuilder {
+  readonly #run: (txn: Txn, options: TxnOptions) => Promise<TxnResponse>;
+  readonly #parts = { if: [] as TxnCompare[], then: [] as TxnAction[], else: [] as TxnAction[] };
+
+  constructor(run: (txn: Txn, options: TxnOptions) => Promise<TxnResponse>) {
+    this.#run = run;
+  }
+
+  /** Adds conditions, all of which must hold. */
+  if(...compares: readonly TxnCompare[]): this {
+    this.#parts.if.push(...compares);
+    return this;
+  }
+
+  /** Adds operations to run if all conditions hold. Throws a `TypeError` if given a function, as `await` does. */
+  then(...actions: readonly TxnAction[]): this {
+    if (actions.some((action) => typeof action === 'function'))
+      throw new TypeError('a transaction is not a promise: call commit()');
+    this.#parts.then.push(...actions);
+    return this;
+  }
+
+  /** Adds operations to run if any condition fails. */
+  else(...actions: readonly TxnAction[]): this {
+    this.#parts.else.push(...actions);
+    return this;
+  }
+
+  /** Runs the transaction. */
+  commit(options: TxnOptions = {}): Promise<TxnResponse> {
+    return this.#run(this.#parts, options);
+  }
+}
+
+/** What is sent for it. */
+export function txnOperation({
+  if: conditions = [],
+  then = [],
+  else: otherwise = [],
+}: Txn): Extract<Operation, { readonly kind: 'txn' }> {
+  return {
+    kind: 'txn',
+    compares: conditions.map(toCompare),
+    then: then.map(toTxnOperation),
+    otherwise: otherwise.map(toTxnOperation),
+  };
+}
+
+/** What a call for it came to. */
+export function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnResponse {
+  if (settlement.kind === 'expired') {
+    const outcome = settlement.outcome ?? 'undecided';
+    return {
+      valid: false,
+      timeout: true,
+      outcome,
+      succeeded: false,
+      results: [],
+      region,
+      ...(ticket === null ? {} : { ticket }),
+    };
+  }
+  const answer = expect(settlement.answer, 'txn');
+  const { timeout, outcome, succeeded } = answer;
+  const results = answer.results.map((result) => toEntry(result, 'text'));
+  const its = answer.ticket ?? ticket;
+  return {
+    valid: outcome === 'applied' && !timeout,
+    timeout,
+    outcome,
+    succeeded,
+    results,
+    region,
+    ...(its === null ? {} : { ticket: its }),
+    ...(answer.replicatedTo === undefined ? {} : { replicatedTo: answer.replicatedTo }),
+    ...(behind ? { behind: true } : {}),
+  };
+}
+
+function toCompare(compare: TxnCompare): Compare {
+  const key = checkKey(compare.key);
+  if ('value' in compare) return { kind: 'value', key, equals: toBytesOrNull(compare.value, 'value') };
+  return { kind: 'version', key, relation: compare.relation ?? '=', version: compare.version };
+}
+
+function toTxnOperation(action: TxnAction): TxnOperation {
+  if ('get' in action) return { kind: 'get', key: checkKey(action.get) };
+  if ('delete' in action) return { kind: 'delete', key: checkKey(action.delete) };
+  const set = { kind: 'set' as const, key: checkKey(action.set), value: toBytes(action.value) };
+  return action.lease === undefined ? set : { ...set, lease: action.lease };
+}

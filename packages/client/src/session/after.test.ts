@@ -1,0 +1,95 @@
+import type { Answer } from '@skerry/protocol';
+import { describe, expect, it } from 'vitest';
+import type { Client } from '../client.ts';
+import { applied, keyAnswer, track } from '../testing/fake-cluster.ts';
+import { got, missing, moved, moveTo, partition, seen, setUp } from '../testing/moved-client.ts';
+
+const partitions = [{ partition, positions: missing, dots: [] }];
+const txn = { kind: 'txn', timeout: false, outcome: 'applied', succeeded: true, results: [] } as const;
+
+describe('a call at a node that lacks what the session has seen', () => {
+  const calls: Record<string, [Answer, (db: Client) => Promise<{ readonly behind?: true }>]> = {
+    get: [got, (db) => db.get('k')],
+    list: [{ kind: 'list', entries: [], next: null, timeout: false }, (db) => db.list('')],
+    conflicts: [{ kind: 'conflicts', entries: [], next: null }, (db) => db.conflicts('')],
+    swap: [keyAnswer({ valid: false, outcome: 'refused' }), (db) => db.swap('k', 'v', null)],
+    transaction: [txn, (db) => db.txn({ then: [{ get: 'k0' }, { get: 'k1' }, { get: 'k' }] })],
+    'quorum-less write': [keyAnswer({}), (db) => db.set('k', 'v', { consistent: false })],
+  };
+
+  it.each(Object.entries(calls))(
+    'is one request that names it, and the node decides on behind: %s',
+    async (_, [answer, call]) => {
+      const { cluster, db } = await moved([7, 9]);
+      for (const flag of [{}, { behind: true }] as const) {
+        cluster.requests.length = 0;
+        cluster.onRequest = () => ({ ...answer, ...flag });
+        const made = track(call(db));
+        await cluster.host.settle();
+        expect(cluster.requests).toMatchObject([
+          { request: { timeoutMs: null, after: { partitions, waitMs: 1_000 } } },
+        ]);
+        expect(made.value?.behind).toBe(flag.behind);
+      }
+    },
+  );
+
+  it('does not wait again after a wait has timed out, unless it sets catchUpMs, until the node has caught up', async () => {
+    const { cluster, db } = await moved([7, 9]);
+    cluster.onRequest = () => ({ ...got, behind: true });
+    for (const [options, waitMs] of [
+      [{}, 1_000],
+      [{}, 0],
+      [{ catchUpMs: 99.5 }, 100],
+      [{ catchUpMs: Infinity }, null],
+    ] as const) {
+      void db.get('k', options);
+      await cluster.host.settle();
+      expect(cluster.last.request.after).toEqual({ partitions, waitMs });
+    }
+    seen(cluster, 'd', [10, 9]);
+    await cluster.host.settle();
+    void db.get('k');
+    await cluster.host.settle();
+    expect(cluster.last.request).not.toHaveProperty('after');
+  });
+
+  it('names nothing if it is a consistent set', async () => {
+    const { cluster, db } = await moved([7, 9]);
+    cluster.onRequest = () => applied;
+    void db.set('k', 'v');
+    await cluster.host.settle();
+    expect(cluster.last.request).not.toHaveProperty('after');
+  });
+});
+
+it('a quorum-less write of the session is named at another node until that node has shown it', async () => {
+  const { cluster, db } = await setUp();
+  seen(cluster, 'a', [10, 5]);
+  cluster.onRequest = () => keyAnswer({ version: '1', receipt: `region-1:${partition}:00000000000a-1` });
+  void db.set('k', 'v', { consistent: false });
+  await cluster.host.settle();
+  cluster.onRequest = () => got;
+  await moveTo(cluster, 'b', [10, 5]);
+  for (const after of [
+    { waitMs: 1_000, partitions: [{ partition, positions: [], dots: [{ replica: 0xa, sequence: 1 }] }] },
+    undefined,
+  ]) {
+    void db.get('k');
+    await cluster.host.settle();
+    expect(cluster.last.request.after).toEqual(after);
+  }
+});
+
+it('a watch whose state was behind asks for a new state when it reconnects', async () => {
+  const { cluster, db } = await moved([7, 9]);
+  cluster.onRequest = () => ({ kind: 'watch', events: [], cursor: 'region-2:1', reset: 'last', behind: true });
+  const first = track(db.watch('k', { cursor: '' }).next());
+  await cluster.host.settle();
+  expect(cluster.last.request.after).toEqual({ partitions, waitMs: 1_000 });
+  expect(first.value?.value).toMatchObject({ behind: true });
+  cluster.requests.length = 0;
+  cluster.cut('d');
+  await cluster.host.advance(1_000);
+  expect(cluster.last.request.operation).toMatchObject({ kind: 'watch', cursor: '' });
+});

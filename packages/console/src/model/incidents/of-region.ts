@@ -1,0 +1,228 @@
+import { statusesOf } from '../cluster.ts';
+import { hasQuorum, isRunning, type NodeView, type RegionView, spareVoters, toleratedFailures } from '../map.ts';
+import { isServing, type Overview, regionsWithMajority } from '../overview.ts';
+import { countText } from '../text.ts';
+import {
+  downSince,
+  faultStarts,
+  type Finding,
+  globalLockEffect,
+  healStep,
+  latest,
+  majorityEffect,
+  namesOf,
+  sentences,
+} from './finding.ts';
+
+/** A disk write that has been pending for longer than this counts as stalled. */
+const diskMsMax = 1_000;
+
+/** The faults inside one region. A larger fault replaces the smaller ones that it consists of. */
+export function regionFindings(region: RegionView, overview: Overview): Finding[] {
+  if (region.state === 'down') return [regionDown(region, overview)];
+  if (region.state === 'hidden' || region.state === 'connecting') return [];
+  const others = [
+    ...region.nodes.flatMap((node) => diskFindings(node, region)),
+    ...unsynchronized(region),
+    ...warnings(region),
+  ];
+  const failed = region.nodes.filter((node) => !isRunning(node));
+  if (failed.length > 0 && spareVoters(region, isRunning) < 0) return [quorumLost(region, failed, overview), ...others];
+  const isStalled = region.nodes.some(isDiskStalled);
+  return [
+    ...(region.state === 'leaderless' && !isStalled ? [noLeader(region, overview)] : []),
+    ...region.nodes.flatMap((node) => nodeFindings(node, region)),
+    ...others,
+  ];
+}
+
+function regionDown(region: RegionView, overview: Overview): Finding {
+  const { name, nodes } = region;
+  const survivors = overview.regions.filter(isServing);
+  const everyNode = overview.regions.flatMap((each) => each.nodes);
+  // A browser that misses running nodes cannot tell a dead region from a broken link.
+  const isCertain = nodes.length > 0 && !everyNode.some(({ presence }) => presence === 'hidden');
+  const force = overview.voting !== null && regionsWithMajority(overview).length === 0 ? ' --force' : '';
+  return {
+    id: `region-down ${name}`,
+    severity: 'critical',
+    title: `Region ${name} is ${isCertain ? 'down' : 'down or unreachable'}`,
+    effect: sentences(
+      survivors.length > 0 && `Its clients fail over to ${namesOf(survivors)}, unless they set \`failover: false\`.`,
+      'Its regional locks stay held.',
+      majorityEffect(overview),
+      globalLockEffect(overview),
+      unreplicatedEffect(region),
+    ),
+    nextStep: sentences(
+      isCertain ? `Restart the nodes of ${name}.` : `Check the nodes of ${name}, and then the network to it.`,
+      `If the region is lost for good, run \`skerry region evict ${name}${force}\` in another region; \`--dry-run\` shows what that loses.`,
+    ),
+    startedAtMs: downSince(nodes, faultStarts(everyNode, 'regionDown', name)),
+    nodes: nodes.map(({ id }) => id),
+  };
+}
+
+/** Uses the last report of the node that died last. Writes may have followed that report. */
+function unreplicatedEffect({ nodes }: RegionView): string {
+  const reports = nodes
+    .toSorted((a, b) => (b.silentSinceMs ?? 0) - (a.silentSinceMs ?? 0))
+    .map(({ status }) => status?.regions.flatMap(({ unconfirmed }) => unconfirmed?.writes ?? []) ?? []);
+  const counts = reports.find((report) => report.length > 0);
+  const count = counts === undefined ? 0 : Math.min(...counts);
+  const number = count === 0 ? 'their number is unknown' : `it last reported ${countText(count, 'such write')}`;
+  return `Writes that it had not replicated are missing until it returns; ${number}.`;
+}
+
+function withoutLeader({ name, partitions }: RegionView): string {
+  const count = partitions.filter(({ leader }) => leader === null).length;
+  const scope = count === 0 || count === partitions.length ? '' : ` for ${count} of ${partitions.length} partitions`;
+  return `Consistent calls in ${name} wait or time out${scope}, and its clients do not fail over. Calls with \`consistent: false\` still work.`;
+}
+
+function quorumLost(region: RegionView, failed: readonly NodeView[], overview: Overview): Finding {
+  const down = failed.filter(({ presence }) => presence === 'down');
+  const unready = failed.find(({ presence }) => presence === 'up');
+  const state = unready === undefined ? 'down' : down.length === 0 ? 'not ready' : 'down or not ready';
+  return {
+    id: `quorum ${region.name}`,
+    severity: 'critical',
+    title: `Region ${region.name} has lost its quorum: ${namesOf(failed)} ${failed.length === 1 ? 'is' : 'are'} ${state}`,
+    effect: sentences(withoutLeader(region), majorityEffect(overview), globalLockEffect(overview)),
+    nextStep: sentences(
+      down.length > 0 && `Restart ${namesOf(down)}.`,
+      unready !== undefined && `${unready.name} reports: ${unready.status?.notReady}.`,
+      'If disks are lost, follow “Disaster recovery” in the manual (docs/lost-disks.md).',
+    ),
+    startedAtMs: downSince(down, faultStarts(region.nodes, 'noQuorum')),
+    // The nodes of a region that is starting are briefly not ready.
+    mayBeTransient: down.length === 0,
+    nodes: failed.map(({ id }) => id),
+  };
+}
+
+function noLeader(region: RegionView, overview: Overview): Finding {
+  const isInjected = statusesOf(region.nodes).some(({ cut }) => cut.length > 0);
+  return {
+    id: `no-leader ${region.name}`,
+    severity: 'critical',
+    title: `Region ${region.name} cannot elect a leader`,
+    effect: sentences(withoutLeader(region), majorityEffect(overview), globalLockEffect(overview)),
+    nextStep: isInjected ? healStep : 'Enough nodes are running, so check that they can reach each other’s peer ports.',
+    startedAtMs: latest(faultStarts(region.nodes, 'noQuorum')),
+    mayBeTransient: true,
+  };
+}
+
+function toleranceEffect(region: RegionView): string {
+  const count = toleratedFailures(region) ?? 0;
+  return `${region.name} ${count === 0 ? 'cannot tolerate another failure' : `can tolerate ${countText(count, 'more failure')}`}.`;
+}
+
+function nodeFindings(node: NodeView, region: RegionView): Finding[] {
+  const { id, name, presence, status } = node;
+  const effect = `Its clients use the other nodes. ${toleranceEffect(region)}`;
+  const common = { severity: 'warning', effect, startedAtMs: null, nodes: [id] } as const;
+  if (presence === 'down') {
+    const startedAtMs = downSince([node], faultStarts(region.nodes, 'nodeDown', name));
+    return [
+      {
+        ...common,
+        id: `down ${id}`,
+        title: `Node ${name} is down`,
+        nextStep: 'Check its log and restart it.',
+        startedAtMs,
+      },
+    ];
+  }
+  if (presence !== 'up' || status === null) return [];
+  if (status.stopping) {
+    const nextStep = 'Wait. The node is transferring leadership and finishing its open requests.';
+    return [{ ...common, id: `stopping ${id}`, title: `Node ${name} is shutting down`, nextStep }];
+  }
+  if (typeof status.notReady === 'string') {
+    const nextStep = `The node reports: ${status.notReady}.`;
+    return [{ ...common, id: `not-ready ${id}`, title: `Node ${name} is not ready`, nextStep, mayBeTransient: true }];
+  }
+  return region.state === 'up' && !hasQuorum(status) && !isDiskStalled(node) ? [partitioned(node, region)] : [];
+}
+
+function partitioned(node: NodeView, region: RegionView): Finding {
+  const isInjected = statusesOf(region.nodes).some(
+    ({ cut, node: name }) => cut.includes(node.name) || (name === node.name && cut.length > 0),
+  );
+  return {
+    id: `partitioned ${node.id}`,
+    severity: 'warning',
+    title: `Node ${node.name} is partitioned from its region${isInjected ? ' by fault injection' : ''}`,
+    effect: `The node serves only calls with \`consistent: false\`, and its reads become stale. ${toleranceEffect(region)}`,
+    nextStep: isInjected ? healStep : `Check the network between ${node.name} and the peer ports of the other nodes.`,
+    startedAtMs: latest(faultStarts([node], 'noQuorum')),
+    mayBeTransient: !isInjected,
+    nodes: [node.id],
+  };
+}
+
+function isDiskStalled({ presence, status }: NodeView): boolean {
+  return presence === 'up' && (status?.storagePendingMs ?? 0) > diskMsMax;
+}
+
+function diskFindings(node: NodeView, region: RegionView): Finding[] {
+  const { id, name, presence, status } = node;
+  const common = { id: `disk ${id}`, severity: 'critical', nodes: [id] } as const;
+  if (presence === 'up' && status?.storageFull === true) {
+    return [
+      {
+        ...common,
+        title: `The disk of ${name} is full`,
+        effect: 'The node rejects writes and continues to serve reads.',
+        nextStep: 'Free some disk space. The node then resumes automatically.',
+        startedAtMs: latest(faultStarts([node], 'diskFull')),
+      },
+    ];
+  }
+  if (!isDiskStalled(node)) return [];
+  return [
+    {
+      ...common,
+      title: `The disk of ${name} is stalled`,
+      effect: region.state === 'leaderless' ? withoutLeader(region) : 'Writes that need this node wait.',
+      nextStep: 'Check the disk, and the other processes that use it.',
+      startedAtMs: latest(faultStarts([node], 'diskStalled')),
+    },
+  ];
+}
+
+function unsynchronized({ name, isSynchronized }: RegionView): Finding[] {
+  if (isSynchronized) return [];
+  return [
+    {
+      id: `unsynchronized ${name}`,
+      severity: 'critical',
+      title: `Region ${name} started empty and has not synchronized`,
+      effect: 'Its reads can miss existing keys, and are marked `behind`.',
+      nextStep: `Wait until it has caught up with another region. If no other region has data, run \`skerry region declare-first\` in ${name}.`,
+      startedAtMs: null,
+      mayBeTransient: true,
+    },
+  ];
+}
+
+/** Every node of a region reports the same warnings about partition placement. A link error belongs to the finding about NATS. */
+function warnings({ name, nodes }: RegionView): Finding[] {
+  const reported = new Map(
+    statusesOf(nodes)
+      .flatMap(({ warnings: all = [], linkError }) =>
+        all.filter(({ what }) => linkError == null || !what.includes(linkError)),
+      )
+      .map(({ what, todo }) => [what, todo]),
+  );
+  return Array.from(reported, ([what, todo]) => ({
+    id: `placement ${name} ${what}`,
+    severity: 'warning',
+    title: `Partition placement in ${name} needs attention`,
+    effect: what,
+    nextStep: todo,
+    startedAtMs: null,
+  }));
+}

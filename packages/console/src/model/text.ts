@@ -1,0 +1,44 @@
+const whole = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 });
+const tenth = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 });
+const time = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });
+const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+
+export function numberText(value: number | bigint): string {
+  return whole.format(value);
+}
+
+export function secondsText(seconds: number): string {
+  if (seconds === 0) return '0 s';
+  return Math.abs(seconds) < 1 ? `${whole.format(seconds * 1_000)} ms` : `${tenth.format(seconds)} s`;
+}
+
+export function durationText(seconds: number): string {
+  if (seconds < 90) return `${whole.format(seconds)} s`;
+  if (seconds < 5_400) return `${whole.format(seconds / 60)} min`;
+  return seconds < 129_600 ? `${whole.format(seconds / 3_600)} h` : `${whole.format(seconds / 86_400)} days`;
+}
+
+export function bytesText(bytes: number): string {
+  if (bytes < 1_024) return `${whole.format(bytes)} B`;
+  return bytes < 1_048_576 ? `${tenth.format(bytes / 1_024)} KiB` : `${tenth.format(bytes / 1_048_576)} MiB`;
+}
+
+/** Includes the date unless it is today. */
+export function timeText(wallMs: number): string {
+  const at = new Date(wallMs);
+  return (at.toDateString() === new Date().toDateString() ? time : date).format(at);
+}
+
+export function countText(count: number, one: string, many = `${one}s`): string {
+  return `${whole.format(count)} ${count === 1 ? one : many}`;
+}
+
+/** `a`, `a and b`, or `a, b and c`. */
+export function listText(names: readonly string[]): string {
+  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}
+
+/** Formats a figure that may not have been measured. */
+export function orUnknown(value: number | null, format: (value: number) => string): string {
+  return value === null ? 'unknown' : format(value);
+}

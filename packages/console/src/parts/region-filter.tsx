@@ -1,0 +1,37 @@
+import type { JSX } from 'preact';
+import { goTo } from '../io/route.ts';
+
+interface FilterProps {
+  /** The view whose address names the region. */
+  readonly view: string;
+  readonly regions: readonly string[];
+  readonly region: string;
+  readonly prefix: string;
+  readonly setPrefix: (prefix: string) => void;
+}
+
+/** Selects a region and a key prefix. */
+export function RegionFilter({ view, regions, region, prefix, setPrefix }: FilterProps): JSX.Element {
+  return (
+    <p class="buttons">
+      <label>
+        Region{' '}
+        <select value={region} onChange={({ currentTarget }) => goTo(view, currentTarget.value)}>
+          {regions.map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </label>
+      <label>
+        Key prefix{' '}
+        <input
+          type="search"
+          value={prefix}
+          autocomplete="off"
+          spellcheck={false}
+          onInput={({ currentTarget }) => setPrefix(currentTarget.value)}
+        />
+      </label>
+    </p>
+  );
+}

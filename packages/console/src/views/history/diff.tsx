@@ -1,0 +1,28 @@
+import type { JSX } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { diffOf } from '../../model/diff.ts';
+import { Shown } from '../../parts/shown.tsx';
+
+interface DiffProps {
+  readonly label: string;
+  readonly from: Uint8Array | null;
+  readonly to: Uint8Array | null;
+}
+
+const elements = { same: 'span', note: 'span', removed: 'del', added: 'ins' } as const;
+
+export function Diff({ label, from, to }: DiffProps): JSX.Element {
+  const lines = useMemo(() => diffOf(from, to), [from, to]);
+  return (
+    <pre class="content diff" tabIndex={0} aria-label={label}>
+      {lines.map(({ kind, text }, i) => {
+        const Line = elements[kind];
+        return (
+          <Line key={i} class={kind}>
+            <Shown text={text} />
+          </Line>
+        );
+      })}
+    </pre>
+  );
+}

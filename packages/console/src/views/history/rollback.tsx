@@ -1,0 +1,76 @@
+import type { Difference } from '@skerry/client';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Databases } from '../../io/databases.ts';
+import { whyOf } from '../../parts/asked.ts';
+import { outcomeTexts } from '../keys/outcome.ts';
+import { Diff } from './diff.tsx';
+
+interface RollbackProps {
+  readonly name: string;
+  readonly revision: number;
+  readonly label: string;
+  /** For the history. */
+  readonly message: string;
+  readonly region: string;
+  readonly databases: Databases;
+  readonly onWritten: () => void;
+}
+
+const patience = { as: 'bytes', blocking: false, timeoutMs: 5_000 } as const;
+const texts = {
+  ...outcomeTexts,
+  applied: 'The key was rolled back. The change will replicate to the other regions.',
+  refused: 'The key was not rolled back because it changed in the meantime.',
+  planned: '',
+};
+
+/** Shows what a rollback would change, and then writes it only if the key still has the version that the user saw. */
+export function Rollback({ name, revision, label, message, region, databases, onWritten }: RollbackProps): JSX.Element {
+  const [plan, setPlan] = useState<Difference<Uint8Array> | null>(null);
+  const [status, setStatus] = useState('');
+  const preview = async (): Promise<string> => {
+    const db = await databases.ofRegion(region);
+    const { changes, timeout } = await db.rollback(name, { ...patience, revision, dryRun: true });
+    setPlan(changes[0] ?? null);
+    if (timeout) return outcomeTexts.notApplied;
+    return changes.length === 0 ? 'The key already has this value.' : '';
+  };
+  const write = async (ifVersion: string | null): Promise<string> => {
+    setPlan(null);
+    const db = await databases.ofRegion(region);
+    const { outcome } = await db.rollback(name, { ...patience, revision, ifVersion, message });
+    onWritten();
+    return texts[outcome];
+  };
+  const report = (step: Promise<string>): void => void step.catch(whyOf).then(setStatus);
+  return (
+    <>
+      {plan === null ? (
+        <p class="buttons">
+          <button type="button" onClick={() => report(preview())}>
+            {label}
+          </button>
+        </p>
+      ) : (
+        <div class="between">
+          <p>
+            {plan.to === null
+              ? 'Delete this key in all regions?'
+              : 'Change the current value in all regions like this?'}
+          </p>
+          <Diff label="Effect of the rollback" from={plan.from} to={plan.to} />
+          <p class="buttons">
+            <button type="button" class="main" onClick={() => report(write(plan.version))}>
+              Roll back
+            </button>
+            <button type="button" onClick={() => setPlan(null)}>
+              Cancel
+            </button>
+          </p>
+        </div>
+      )}
+      {status !== '' && <p role="status">{status}</p>}
+    </>
+  );
+}

@@ -1,0 +1,34 @@
+import type { JSX } from 'preact';
+import { useId } from 'preact/hooks';
+import type { Databases } from '../../io/databases.ts';
+import { conflictsOf } from '../../io/keys.ts';
+import { useAsked } from '../../parts/asked.ts';
+import { Records } from '../conflicts/records.tsx';
+
+interface DiscardedProps {
+  readonly name: string;
+  readonly region: string;
+  readonly databases: Databases;
+  readonly title?: string;
+}
+
+/** What merges have discarded of this key. */
+export function DiscardedWrites({ name, region, databases, title = 'Discarded writes' }: DiscardedProps): JSX.Element {
+  const id = useId();
+  const asked = useAsked(async () => conflictsOf(await databases.ofRegion(region), name), [name, region], {
+    everyMs: 2_000,
+  });
+  return (
+    <section class="card" aria-labelledby={id}>
+      <h2 id={id}>{title}</h2>
+      {asked.state === 'waiting' && <p class="hint">Reading the ledger…</p>}
+      {asked.state === 'failed' && <p role="alert">The conflict ledger cannot be read: {asked.why}.</p>}
+      {asked.state === 'here' &&
+        (asked.value.length === 0 ? (
+          <p>The conflict ledger of {region} has no records for this key.</p>
+        ) : (
+          <Records records={asked.value} region={region} databases={databases} />
+        ))}
+    </section>
+  );
+}

@@ -1,0 +1,38 @@
+import type { Answer } from '@skerry/api';
+import type { CancelMessage, FeaturesMessage } from './messages.ts';
+
+/*
+ * Fields that were added to this protocol version after 0.2. Both sides reject a field that they do not know, so each side
+ * uses one only after the other has announced it.
+ */
+
+/** A client announces that it can read the added response fields. Older nodes ignore the cancellation of an unused request ID. */
+export const knowsAddedFields: CancelMessage = { kind: 'cancel', requestId: 0xffff_fffe };
+
+/** The node accepts an `After` record on every operation, and sets `behind` on every response that shows state. */
+export const afterFeature = 'after';
+
+/** The node accepts `regions` on a request. Responses have `replicatedTo` only in reply to it. */
+export const regionsFeature = 'regions';
+
+/** The node accepts `message` on a write, and the operations on the history. */
+export const historyFeature = 'history';
+
+/** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
+export const nodeFeatures: FeaturesMessage = {
+  kind: 'features',
+  features: [afterFeature, regionsFeature, historyFeature],
+};
+
+/** Returns the response as a client of 0.1 or 0.2 can read it. */
+export function withoutAddedFields<A extends Answer>(answer: A): A {
+  if (answer.kind === 'regions')
+    return { ...answer, regions: answer.regions.map(({ unconfirmed: _, synchronized: __, ...known }) => known) };
+  if ('stalenessMs' in answer) {
+    const { stalenessMs: _, ...rest } = answer;
+    return withoutAddedFields(rest as A);
+  }
+  if (answer.kind === 'key' || !('behind' in answer)) return answer;
+  const { behind: _, ...known } = answer;
+  return known as A;
+}

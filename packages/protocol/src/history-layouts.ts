@@ -1,0 +1,106 @@
+import type { RegionId } from '@skerry/base';
+import type {
+  Answer,
+  ControlOperation,
+  HistoryEntry,
+  Operation,
+  PartitionHistoryStatus,
+  RangeEntry,
+} from '@skerry/api';
+import {
+  binary,
+  bool,
+  integer,
+  keyText,
+  list,
+  name,
+  nullable,
+  optional,
+  record,
+  text,
+  yes,
+  type KindAlternatives,
+  type RecordField,
+} from './layout.ts';
+
+const uint = integer(0);
+const limit = integer(1);
+const bytesOrNil = nullable(binary);
+const textOrNil = nullable(text);
+const behind = optional(yes);
+
+const change = record<HistoryEntry>('change of a key', {
+  key: text,
+  revision: uint,
+  partition: uint,
+  timeMs: uint,
+  region: nullable(name<RegionId>('region')),
+  author: textOrNil,
+  message: textOrNil,
+  value: bytesOrNil,
+  version: text,
+  deleted: bool,
+  purged: bool,
+  baseline: bool,
+});
+const current = record<NonNullable<RangeEntry['current']>>('current value', { value: bytesOrNil, version: textOrNil });
+const pastValue = record<RangeEntry>('past value', {
+  key: text,
+  value: bytesOrNil,
+  version: textOrNil,
+  purged: bool,
+  createRevision: uint,
+  modRevision: uint,
+  changeCount: uint,
+  current: optional(current),
+  leased: optional(yes),
+  arrivedLate: optional(yes),
+  otherType: optional(yes),
+});
+const status = record<PartitionHistoryStatus>('history status', {
+  partition: uint,
+  enabled: bool,
+  revision: uint,
+  oldestRevision: uint,
+  oldestMs: uint,
+  bytes: uint,
+});
+
+export const historyRecords: readonly Pick<RecordField<never>, 'name' | 'fields'>[] = [
+  change,
+  pastValue,
+  current,
+  status,
+];
+
+type Kind = 'history' | 'range' | 'purge' | 'historyStatus' | 'setHistory';
+
+export const historyOperations: KindAlternatives<Extract<Operation | ControlOperation, { kind: Kind }>> = {
+  history: [
+    40,
+    { key: keyText, prefix: bool, limit, consistent: bool, sinceMs: optional(uint), before: optional(text) },
+  ],
+  range: [
+    41,
+    {
+      key: keyText,
+      prefix: bool,
+      after: keyText,
+      limit,
+      consistent: bool,
+      changedOnly: bool,
+      revision: optional(uint),
+      timeMs: optional(uint),
+      recordedOnly: optional(yes),
+    },
+  ],
+  purge: [42, { key: keyText }],
+  historyStatus: [43, {}],
+  setHistory: [44, { enabled: bool }],
+};
+
+export const historyAnswers: KindAlternatives<Extract<Answer, { kind: Kind }>> = {
+  history: [30, { entries: list(change), next: textOrNil, conflicts: bool, timeout: bool, behind }],
+  range: [31, { entries: list(pastValue), next: textOrNil, timeout: bool, behind }],
+  historyStatus: [32, { partitions: list(status) }],
+};

@@ -1,0 +1,41 @@
+import { SkerryError, type Client, type RegionClient, type Voters } from '@skerry/client';
+import type { HoldDb } from '../hold.ts';
+import { Condition } from './condition.ts';
+import { LockKeys } from './keys.ts';
+
+/** What the parts of one call on a global lock share. */
+export interface GlobalLock {
+  readonly db: Pick<Client, 'home' | 'knownRegions' | 'inRegion' | 'runtime'>;
+  readonly keys: LockKeys;
+  /** Notified whenever one of the parts has learned something. */
+  readonly changes: Condition;
+}
+
+export function globalLock(db: HoldDb, key: string): GlobalLock {
+  if (db.inRegion === undefined || db.runtime === undefined)
+    throw new TypeError("scope 'global' requires a client of @skerry/client 0.3 or later");
+  return { db: db as Client, keys: new LockKeys(key), changes: new Condition(db.runtime) };
+}
+
+/** Reads the voters from the quorum of one region. Its errors say why a global lock needs that region. */
+export async function readVoters(db: RegionClient, signal: AbortSignal): Promise<Voters> {
+  const region = db.home;
+  try {
+    return await db.voters({ region, signal });
+  } catch (error) {
+    if (!(error instanceof SkerryError)) throw error;
+    if (error.code === 'UNKNOWN_OPERATION')
+      throw new SkerryError({ code: 'UPGRADE_FIRST', detail: `global locks require version 0.3 in ${region}`, region });
+    if (error.code !== 'REGION_UNKNOWN') throw error;
+    const detail = `a global lock needs a majority of the voting regions, but no node of ${region} is known; add one to the endpoints, or check skerry region ls`;
+    throw new SkerryError({ code: 'REGION_UNKNOWN', detail });
+  }
+}
+
+/** Even a blocking call can end without effect, for example under overload. Its empty result must not pass for a missing key. */
+export async function completed<R extends { readonly valid: boolean }>(call: Promise<R>): Promise<R> {
+  const response = await call;
+  if (!response.valid)
+    throw new SkerryError({ code: 'TIMEOUT', detail: 'a call on a key of the lock did not succeed' });
+  return response;
+}

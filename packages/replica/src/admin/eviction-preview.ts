@@ -1,0 +1,29 @@
+import type { RegionId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import { leasedBy } from '../state/leases/lease-mark.ts';
+import { bytesToDecode, viewKeyRecord } from '../state/values/key-record.ts';
+
+/** Records that one step looks at: a few milliseconds of work. */
+const stepRecords = 1_024;
+
+/** Finds the keys that are attached to a region's leases, which its eviction deletes. Yields the keys of each step. */
+export function* leasedKeys(partitions: readonly Partition[], region: RegionId): Generator<readonly string[], void> {
+  for (const partition of partitions) {
+    for (let after: string | null = ''; after !== null;) {
+      // A snapshot may replace the state between two steps.
+      const { state } = partition;
+      const { userFrom, userTo } = state.keys;
+      const found: string[] = [];
+      const from: string = userFrom + after;
+      after = null;
+      for (const { key: place, value: record } of state.keyRecords({ from, to: userTo, limit: stepRecords })) {
+        const key: string = place.slice(userFrom.length);
+        // Only registers can be attached to a lease, and other types are slow to decode.
+        const origin = bytesToDecode(record) === 0 ? leasedBy(key, viewKeyRecord(record).value) : null;
+        if (origin !== null && state.header.origins.get(origin)?.region === region) found.push(key);
+        after = `${key}\0`;
+      }
+      yield found;
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import type { Answer } from '@skerry/api';
+import type { Asking } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../turn/validate.ts';
+import type { Admin } from './admin.ts';
+
+const pollMs = 20;
+
+export interface HistorySwitchParts {
+  readonly turn: Turn;
+  readonly admin: Admin;
+  /** Reads the status of every partition's history, consistently. */
+  readonly status: (asking: Asking) => void;
+}
+
+/** Switches history on or off in partition 0, which the others follow, and responds with the status once all of them have. */
+export function switchHistory(
+  { turn, admin, status }: HistorySwitchParts,
+  isEnabled: boolean,
+  { timeoutMs, asking }: { readonly timeoutMs: number | null; readonly asking: Asking },
+): Refusal | null {
+  if (isEnabled && !turn.mayUseHistory)
+    return { code: 'UPGRADE_FIRST', detail: 'history requires version 0.3 on every node of this region' };
+  let reached: Answer | null = null;
+  const poll = (): void =>
+    status({
+      isOpen: asking.isOpen,
+      answer(answer) {
+        if (answer.kind === 'historyStatus' && answer.partitions.every(({ enabled }) => enabled === isEnabled))
+          reached = answer;
+        else turn.at(turn.now.monoMs + pollMs, () => asking.isOpen() && poll());
+      },
+    });
+  const act = (): void => {
+    const { generation, isEnabled: now } = turn.regionHistory();
+    const bytesMax = Math.floor(turn.options.limits.historyBytesMax / turn.slices.count);
+    if (now !== isEnabled) admin.propose({ kind: 'historySwitch', generation: generation + 1, isEnabled, bytesMax });
+  };
+  const answer = (ended: Answer): void => asking.answer(reached ?? ended);
+  admin.until({ isDone: () => reached !== null, act, timeoutMs, asking: { isOpen: asking.isOpen, answer } });
+  poll();
+  return null;
+}

@@ -1,0 +1,93 @@
+import type { RegionStatus } from '@skerry/api';
+import type { PartitionId, RegionId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import type { Places } from '../placement/places.ts';
+import { regionStatusFeature } from '../state/features.ts';
+import type { ProgressMessage, RegionProgress } from '../turn/progress-message.ts';
+import type { Turn } from '../turn/turn.ts';
+
+type Report = Extract<ProgressMessage, { kind: 'progress' }>;
+
+const reportEveryMs = 250;
+/** An older report says nothing about the present. */
+const reportAgeMsMax = 3_000;
+
+/**
+ * Replication progress over all partitions. A node reads the partitions that it hosts itself. Leaders report the other partitions,
+ * and the leader of partition 0 reports the clock offsets.
+ */
+export class Progress {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  readonly #places: Places;
+  readonly #reports: Map<PartitionId, Report & { readonly atMs: number }> = new Map();
+  #reportedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    turn: Turn,
+    { partitions, places }: { readonly partitions: readonly Partition[]; readonly places: Places },
+  ) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+    this.#places = places;
+  }
+
+  tick(): void {
+    const { now, featuresOf } = this.#turn;
+    if (now.monoMs - this.#reportedMs < reportEveryMs) return;
+    this.#reportedMs = now.monoMs;
+    for (const { id, isLeader, links, state } of this.#partitions) {
+      if (!isLeader || state.header.regions.size === 0 || (id !== 0 && this.#places.table === null)) continue;
+      const regions = Array.from(state.header.regions.values(), (record) => links.outbound.progress(record));
+      const report = { kind: 'progress', partition: id, isCaughtUp: links.isCaughtUp(), regions } as const;
+      for (const [peer, features] of featuresOf) if (features.has(regionStatusFeature)) this.#turn.send(peer, report);
+    }
+  }
+
+  receive(partition: PartitionId, report: Report): void {
+    this.#reports.set(partition, { ...report, atMs: this.#turn.now.monoMs });
+  }
+
+  /** Every partition has everything that some other region had at some time. */
+  isCaughtUp(): boolean {
+    return this.#existing().every(({ id, links }) =>
+      this.#places.isAway(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
+    );
+  }
+
+  unconfirmed(region: RegionId): NonNullable<RegionStatus['unconfirmed']> {
+    let writes: number | null = 0;
+    let oldestMs: number | null = 0;
+    for (const partition of this.#existing()) {
+      const part = this.#places.isAway(partition.id) ? this.#reported(partition.id, region) : own(partition, region);
+      writes = writes === null || part === null || part.writes === null ? null : writes + part.writes;
+      oldestMs =
+        oldestMs === null || part === null || part.oldestMs === null ? null : Math.max(oldestMs, part.oldestMs);
+    }
+    return { writes, oldestMs };
+  }
+
+  clockOffsetMs(region: RegionId): number | null {
+    const [first] = this.#partitions as [Partition];
+    return (first.isLeader ? own(first, region) : this.#reported(first.id, region))?.clockOffsetMs ?? null;
+  }
+
+  #existing(): Partition[] {
+    return this.#partitions.filter(({ id }) => this.#turn.slices.has(id));
+  }
+
+  #reported(partition: PartitionId, region: RegionId): RegionProgress | null {
+    const report = this.#reports.get(partition);
+    const progress = report?.regions.find((one) => one.region === region);
+    if (report === undefined || progress === undefined) return null;
+    const ageMs = Math.round(this.#turn.now.monoMs - report.atMs);
+    if (ageMs > reportAgeMsMax) return null;
+    const { writes, oldestMs } = progress;
+    return writes === 0 || oldestMs === null ? progress : { ...progress, oldestMs: oldestMs + ageMs };
+  }
+}
+
+function own({ state, links }: Partition, region: RegionId): RegionProgress | null {
+  const record = state.header.regions.get(region);
+  return record === undefined ? null : links.outbound.progress(record);
+}

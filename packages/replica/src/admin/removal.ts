@@ -1,0 +1,47 @@
+import type { Partition } from '../partition.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
+import { regionStatusFeature } from '../state/features.ts';
+import type { Turn } from '../turn/turn.ts';
+
+const tellEveryMs = 500;
+
+/** Finds out whether this node was removed from its region. A removed node gets no more log entries, so its peers tell it, too. */
+export class Removal {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  /** The highest index of partition 0 at which a peer's member list lacked this node. */
+  #absentAt = 0;
+  #toldMs = Number.NEGATIVE_INFINITY;
+
+  constructor(turn: Turn, partitions: readonly Partition[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+  }
+
+  /** The newer member list decides, so a peer that lags cannot turn away a new member, and a node that is added again serves again. */
+  isRemoved(members: readonly MemberRecord[]): boolean {
+    const [first] = this.#partitions as [Partition];
+    if (!first.isHere) return false;
+    if (this.#absentAt > first.state.applied) return true;
+    // A founder has no member list until it has applied the region's first entries.
+    return members.length > 0 && !members.some(({ node }) => node === this.#turn.options.node);
+  }
+
+  /** True if that is news. */
+  told(index: number): boolean {
+    const { applied } = (this.#partitions[0] as Partition).state;
+    const isNews = this.#absentAt <= applied && index > applied;
+    this.#absentAt = Math.max(this.#absentAt, index);
+    return isNews;
+  }
+
+  tick(members: readonly MemberRecord[]): void {
+    const { now, featuresOf } = this.#turn;
+    if (now.monoMs - this.#toldMs < tellEveryMs || members.length === 0) return;
+    this.#toldMs = now.monoMs;
+    const { applied } = (this.#partitions[0] as Partition).state;
+    for (const [peer, features] of featuresOf)
+      if (features.has(regionStatusFeature) && !members.some(({ node }) => node === peer))
+        this.#turn.send(peer, { kind: 'removed', index: applied });
+  }
+}

@@ -1,0 +1,103 @@
+import type { NodeId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import type { Places } from '../placement/places.ts';
+import { regionStatusFeature } from '../state/features.ts';
+import { synchronizedKey } from '../store/keys.ts';
+import type { Effects } from '../turn/replica-api.ts';
+import type { Turn } from '../turn/turn.ts';
+import { behindOf } from '../writes/answers.ts';
+import type { Progress } from './progress.ts';
+
+interface SynchronizationParts {
+  readonly partitions: readonly Partition[];
+  readonly places: Places;
+  readonly progress: Progress;
+}
+
+/**
+ * Keeps `turn.isSynchronized`. A region that starts empty cannot know whether it is new or was rebuilt, so it is not synchronized until
+ * it has caught up with another region, or an operator declares it the first. That never changes back.
+ *
+ * Each node stores the fact for itself and passes it to its peers. It is no part of the replicated state, so 0.2 never has to read it.
+ */
+export class Synchronization {
+  readonly #turn: Turn;
+  readonly #parts: SynchronizationParts;
+  /** After a peer has reported that the region is synchronized: the partitions that this node has since caught up on, or is reading. */
+  #reads: Map<Partition, boolean> | null = null;
+
+  constructor(turn: Turn, parts: SynchronizationParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+    const stored = turn.store.get(synchronizedKey);
+    // Data without the record was written by an earlier version.
+    const isUpgraded = stored === undefined && parts.partitions.some(({ state }) => state.header.origin !== 0);
+    turn.isSynchronized = isUpgraded || stored?.[0] === 1 || this.#isAlone();
+    if (stored?.[0] !== Number(turn.isSynchronized)) this.#store();
+  }
+
+  peerUp(node: NodeId, features: ReadonlySet<string>): void {
+    // A member that runs 0.2 belongs to a region that is being upgraded.
+    if (!features.has(regionStatusFeature)) this.reported();
+    else if (this.#turn.isSynchronized) this.#turn.send(node, { kind: 'synchronized' });
+  }
+
+  /** A peer reports that the region is synchronized. */
+  reported(): void {
+    this.#reads ??= new Map();
+  }
+
+  tick(): void {
+    if (this.#turn.isSynchronized) return;
+    if (this.#isAlone() || this.#parts.progress.isCaughtUp() || this.#hasCaughtUpWithPeers()) this.declare();
+  }
+
+  /** Marks the responses that show state, until the region is synchronized. Watches mark their own pages. */
+  marked(answers: Effects['answers']): Effects['answers'] {
+    if (this.#turn.isSynchronized) return answers;
+    return answers.map(({ handle, answer }) => ({
+      handle,
+      answer: answer.kind === 'watch' ? answer : behindOf(answer),
+    }));
+  }
+
+  declare(): void {
+    if (this.#turn.isSynchronized) return;
+    if (this.#turn.epoch.value === 0 && this.#wasRebuilt()) this.#turn.epoch.begin();
+    this.#turn.isSynchronized = true;
+    this.#store();
+    for (const [node, features] of this.#turn.featuresOf) this.peerUp(node, features);
+  }
+
+  /** Another region has sent a log that this region wrote in an earlier life. */
+  #wasRebuilt(): boolean {
+    const { region: own } = this.#turn.options;
+    return this.#parts.partitions.some(({ state: { header } }) =>
+      [...header.origins].some(([origin, { region }]) => region === own && origin !== header.origin),
+    );
+  }
+
+  /** A node that joins may lack the configuration of its region, so only a member decides this. */
+  #isAlone(): boolean {
+    const { regions, region: own } = this.#turn.options;
+    const [first] = this.#parts.partitions as [Partition];
+    return first.isHere && first.state.header.regions.size === 0 && regions.every(({ region }) => region === own);
+  }
+
+  /** The peer's report does not mean that this node has applied the data yet. */
+  #hasCaughtUpWithPeers(): boolean {
+    const reads = this.#reads;
+    if (reads === null) return false;
+    const { hosted } = this.#parts.places;
+    for (const partition of hosted) {
+      if (reads.has(partition)) continue;
+      reads.set(partition, false);
+      partition.linearize({ isOpen: () => !this.#turn.isSynchronized, serve: () => reads.set(partition, true) });
+    }
+    return hosted.every((partition) => reads.get(partition));
+  }
+
+  #store(): void {
+    this.#turn.store.put(synchronizedKey, Uint8Array.of(Number(this.#turn.isSynchronized)));
+  }
+}

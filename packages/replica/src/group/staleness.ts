@@ -1,0 +1,54 @@
+import type { NodeId } from '@skerry/base';
+import type { Message } from '@skerry/raft';
+import type { PartitionCore } from './core.ts';
+
+/**
+ * How long ago this replica last heard from the partition's leader. A leader counts from when it last heard from a majority, because
+ * another node may have been elected since. The monotonic clock measures it, so it includes pauses of this process.
+ */
+export class Staleness {
+  readonly #partition: PartitionCore;
+  /** When each peer last responded to this replica as the leader. */
+  readonly #respondedMs: Map<NodeId, number> = new Map();
+  #heardMs = Number.NEGATIVE_INFINITY;
+
+  constructor(partition: PartitionCore) {
+    this.#partition = partition;
+  }
+
+  /** Undefined if it has not heard from a leader since it started. */
+  get ms(): number | undefined {
+    const { isLeader, config, turn } = this.#partition;
+    if (isLeader && config.voters.length === 1 && config.votersOutgoing.length === 0) return 0;
+    return this.#heardMs === Number.NEGATIVE_INFINITY ? undefined : Math.ceil(turn.now.monoMs - this.#heardMs);
+  }
+
+  received(from: NodeId, { kind, term }: Message): void {
+    const { isLeader, currentTerm, config, turn } = this.#partition;
+    const { monoMs } = turn.now;
+    if (kind === 'append' || kind === 'heartbeat' || kind === 'commit') {
+      if (term >= currentTerm) this.#heardMs = monoMs;
+    } else if (isLeader && term === currentTerm && (kind === 'appendResponse' || kind === 'heartbeatResponse')) {
+      this.#respondedMs.set(from, monoMs);
+      const majorityMs = Math.min(this.#majorityMs(config.voters), this.#majorityMs(config.votersOutgoing));
+      this.#heardMs = Math.max(this.#heardMs, majorityMs);
+    }
+  }
+
+  /** The latest time since which a majority of `voters` has responded. It runs for every response, so it does not sort a copy. */
+  #majorityMs(voters: readonly NodeId[]): number {
+    let latestMs = voters.length === 0 ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
+    for (const voter of voters) {
+      const atMs = this.#lastMs(voter);
+      let count = 0;
+      for (const other of voters) if (this.#lastMs(other) >= atMs) count++;
+      if (2 * count > voters.length && atMs > latestMs) latestMs = atMs;
+    }
+    return latestMs;
+  }
+
+  #lastMs(voter: NodeId): number {
+    const { options, now } = this.#partition.turn;
+    return voter === options.node ? now.monoMs : (this.#respondedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
+  }
+}

@@ -1,0 +1,110 @@
+import { ByteReader, ByteWriter, SeededRandom, type NodeId } from '@skerry/base';
+import { factBytesMax, factNamesMax, type Fact, type GossipMessage } from '../gossip/message.ts';
+import { Swim } from '../gossip/swim.ts';
+
+import { readNode } from '../state/fields.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
+import { groupsLayout, type GroupFacts } from '../turn/placement-message.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Places } from './places.ts';
+
+/** A leader tells of so many changes in one term at most; the next leader has the next term. */
+const changesPerTerm = 65_536;
+
+/**
+ * Gossip, in a region with more members than copies: there most nodes share no group but partition 0, and hear no heartbeat of each other.
+ * It tells who is dead, and carries what leaders say of their groups around a line that is cut.
+ */
+export class GossipMembership {
+  readonly #turn: Turn;
+  readonly #places: Places;
+  readonly #onChange: () => void;
+  readonly #dead: Set<NodeId> = new Set();
+  #swim: Swim | null = null;
+  #members: readonly MemberRecord[] = [];
+  #changes = 0;
+
+  /** `onChange`: somebody has died or is back, or another one leads. */
+  constructor(turn: Turn, places: Places, onChange: () => void) {
+    this.#turn = turn;
+    this.#places = places;
+    this.#onChange = onChange;
+  }
+
+  /** In how many ticks there is something to do. */
+  restTicks(): number {
+    const { now, options } = this.#turn;
+    return Math.max(
+      1,
+      Math.ceil(((this.#swim?.nextDueMs ?? Number.POSITIVE_INFINITY) - now.monoMs) / options.timing.tickMs),
+    );
+  }
+
+  tick(members: readonly MemberRecord[]): void {
+    const turn = this.#turn;
+    const copies = this.#places.table?.copies ?? Number.POSITIVE_INFINITY;
+    if (members.length <= copies) {
+      this.#swim = turn.dead = null;
+      return;
+    }
+    if (this.#swim === null) this.#begin();
+    const swim = this.#swim as Swim;
+    if (members !== this.#members) {
+      this.#members = members;
+      swim.setMembers(
+        members.map(({ node }) => node),
+        turn.now.monoMs,
+      );
+      for (const node of this.#dead) if (members.every((member) => member.node !== node)) this.#dead.delete(node);
+    }
+    swim.setRoundTrip(turn.roundTrips.slowestMs);
+    swim.tick(turn.now.monoMs);
+  }
+
+  receive(from: NodeId, message: GossipMessage): void {
+    this.#swim?.receive(from, message, this.#turn.now.monoMs);
+  }
+
+  /** Groups that this node leads, when anything of them has changed. */
+  spread(groups: readonly GroupFacts[]): void {
+    if (this.#swim === null) return;
+    this.#changes++;
+    for (const group of groups) {
+      const writer = new ByteWriter(128).text(this.#turn.options.node);
+      groupsLayout.write(writer, [group]);
+      const bytes = writer.finish();
+      const version = group.term * changesPerTerm + (this.#changes % changesPerTerm);
+      if (group.partition < factNamesMax && bytes.length <= factBytesMax)
+        this.#swim.spread({ name: group.partition, version, bytes });
+    }
+  }
+
+  #begin(): void {
+    const turn = this.#turn;
+    const { node, replica } = turn.options;
+    this.#dead.clear();
+    this.#members = [];
+    turn.dead = this.#dead;
+    this.#swim = new Swim({
+      self: node,
+      random: new SeededRandom(replica + Math.floor(turn.now.wallMs)),
+      send: (to, message) => turn.send(to, { kind: 'gossip', message }),
+      onChange: (member, health) => {
+        if (this.#dead.has(member) === (health === 'dead')) return;
+        if (!this.#dead.delete(member)) this.#dead.add(member);
+        this.#onChange();
+      },
+      onFact: (fact) => this.#heard(fact),
+    });
+  }
+
+  /** A leader that can be reached tells sooner himself. */
+  #heard({ bytes }: Fact): void {
+    const reader = new ByteReader(bytes);
+    const leader = readNode(reader);
+    const groups = groupsLayout.read(reader);
+    const { connected, options } = this.#turn;
+    if (leader === options.node || connected.has(leader)) return;
+    if (this.#places.hear(leader, groups)) this.#onChange();
+  }
+}

@@ -1,0 +1,91 @@
+import type { PartitionId } from '@skerry/base';
+import type { Answer, ClientRequest, ValueChange } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import type { Turn } from '../turn/turn.ts';
+import { behindOf } from '../writes/answers.ts';
+import { isKeyRead, isLocalWrite } from './scope.ts';
+import type { SubRequests } from './sub-requests.ts';
+
+/** The number of nodes that store a write while it cannot be promoted. */
+const hintNodeCount = 3;
+/** A read waits this long for the other hint nodes, unless links are slow. */
+const viewMsMax = 100;
+/** A key that no hint node has may be written later, so it is read again after this time. */
+const readAgainMs = 250;
+
+export interface HandoffParts {
+  readonly partitions: readonly Partition[];
+  readonly subRequests: SubRequests;
+}
+
+interface Callbacks {
+  readonly onAnswer: (answer: Answer) => void;
+  /** There is no result. Try a replica again, or this node, but not before `nextMs`. */
+  readonly onNothing: (nextMs: number) => void;
+}
+
+/**
+ * Serves quorum-less calls for a partition while none of its replicas is reachable (DeCandia et al., Dynamo, section 4.6). This node
+ * accepts writes as a replica would, and forwards them later. A read shows the writes that the hint nodes hold, and is marked `behind`.
+ */
+export class HintedHandoff {
+  readonly #turn: Turn;
+  readonly #parts: HandoffParts;
+
+  constructor(turn: Turn, parts: HandoffParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  /** Returns false if the request has to wait for a replica. */
+  serve(
+    { after: _, ...request }: ClientRequest,
+    [id, ...others]: readonly PartitionId[],
+    callbacks: Callbacks,
+  ): boolean {
+    const { operation } = request;
+    if (id === undefined || others.length > 0) return false;
+    if (isKeyRead(operation) && !operation.consistent) this.#read({ ...request, operation }, id, callbacks);
+    else if (!isLocalWrite(operation) || (operation.kind === 'update' && removesSeen(operation.change))) return false;
+    else this.#serveHere(request, id, callbacks);
+    return true;
+  }
+
+  #read(request: ClientRequest & { operation: { kind: 'get' | 'read' } }, id: PartitionId, callbacks: Callbacks): void {
+    const { operation } = request;
+    const { onAnswer, onNothing } = callbacks;
+    const nextMs = this.#turn.now.monoMs + readAgainMs;
+    const r = 1 + [...this.#turn.keepersOf(id, Math.max(hintNodeCount, operation.r ?? 1))].length;
+    const waitMs = Math.max(viewMsMax, Math.ceil(2 * this.#turn.roundTrips.slowestMs));
+    const timeoutMs = Math.min(request.timeoutMs ?? waitMs, waitMs);
+    const finish = (answer: Answer): void => {
+      if (answer.kind !== 'key') return onAnswer(answer);
+      // A response without a version says that the key does not exist, which is known only if it was deleted here.
+      if (answer.version === null && this.#parts.partitions[id]?.views.shown(operation.key) === null) onNothing(nextMs);
+      else onAnswer(behindOf(answer));
+    };
+    const retryAlone = (answer: Answer): void => {
+      if (answer.kind !== 'key' || !answer.timeout) return finish(answer);
+      // This node has stored the writes of the hint nodes that responded in time.
+      this.#serveHere({ ...request, operation: { ...operation, r: 1 } }, id, { onNothing, onAnswer: finish });
+    };
+    this.#serveHere({ ...request, operation: { ...operation, r }, timeoutMs }, id, { onNothing, onAnswer: retryAlone });
+  }
+
+  #serveHere(request: ClientRequest, id: PartitionId, { onAnswer, onNothing }: Callbacks): void {
+    const to = this.#turn.options.node;
+    this.#parts.subRequests.send({
+      to,
+      partitions: [id],
+      request,
+      isHinted: true,
+      onAnswer,
+      onEnd: () => onNothing(0),
+    });
+  }
+}
+
+/** Such a change removes what the node sees. A hint node sees nothing, and would report success without an effect. */
+function removesSeen(change: ValueChange): boolean {
+  return 'action' in change && ['remove', 'disable', 'reset', 'compact'].includes(change.action);
+}

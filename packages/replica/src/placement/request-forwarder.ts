@@ -1,0 +1,356 @@
+import type { NodeId, PartitionId } from '@skerry/base';
+import { parseReceipt, ticketText, type After, type Answer, type Causality, type ClientRequest } from '@skerry/api';
+import { isHistoryQuery, mergeQuery, timedOutQuery } from '../reads/history-pages.ts';
+import { mergeAnswers, timedOutList } from '../reads/merge.ts';
+import { afterFeature } from '../state/features.ts';
+import { ownReceipt } from '../state/names.ts';
+import { isSeenIn, partIn } from '../state/regions/seen-in.ts';
+import { meant, rankOf, shown } from '../state/slice.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import { behindOf, timedOutRead, writeAnswer } from '../writes/answers.ts';
+import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
+import type { Places } from './places.ts';
+import { afterOf, consistentKeysOf, isKeyRead, isLocalWrite, shortened, placeholderKey } from './scope.ts';
+import type { SubRequestServer, SubRequest } from './sub-requests.ts';
+
+const tryAgainMs = 25;
+/** Time for a response that was sent before the deadline to arrive. */
+export const slackMs = 250;
+/** A forwarded local read waits this long for what this node has already shown. */
+export const orderMsMax = 1_000;
+/** A quorum-less write waits this long for a replica. With less, a busy region would promote many of them twice. */
+const holderMsMax = 500;
+/** Replicas receive a node's pending writes in order, so a read names only the latest ones. */
+const dotsMax = 32;
+
+/** A node that responds with one of these codes has done nothing. */
+const refusals: ReadonlySet<string> = new Set(['OVERLOADED', 'STORAGE_FULL', 'PENDING_FULL']);
+
+export interface RequestForwarderParts extends HandoffParts, Pick<SubRequestServer, 'seen'> {
+  readonly places: Places;
+}
+
+interface Call {
+  readonly request: SubRequest;
+  readonly partitions: readonly PartitionId[];
+  readonly asking: Asking;
+  readonly startMs: number;
+  readonly progress: {
+    /** Some node was sent the request, so its outcome is unknown at the deadline. */
+    isSent: boolean;
+    /** This node has stopped waiting for a replica, and may have accepted the write itself. */
+    isTakenHere: boolean;
+  };
+}
+
+interface Attempt extends Call {
+  /** null: no replica is reachable. */
+  readonly to: NodeId | null;
+  /** An earlier attempt may have put the write into a log. */
+  readonly mayBeDone: boolean;
+  /** While no replica is reachable, this node does not look at its own copy of the key before this time. */
+  readonly lookMs: number;
+  /** The earlier attempts that got no response. */
+  readonly givenUp: number;
+}
+
+/**
+ * Forwards requests for partitions on other nodes. An attempt that fails is repeated at another replica, which is safe because a write
+ * carries its ID. A request for all partitions goes to as many nodes as it takes, and their responses are merged.
+ */
+export class RequestForwarder {
+  readonly #turn: Turn;
+  readonly #parts: RequestForwarderParts;
+  readonly #handoff: HintedHandoff;
+  /** The latest quorum-less writes that were accepted through this node, by partition. */
+  readonly #dots: Map<PartitionId, Causality['dots']> = new Map();
+
+  constructor(turn: Turn, parts: RequestForwarderParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+    this.#handoff = new HintedHandoff(turn, parts);
+  }
+
+  /** Forwards a client's request, taking into account the pending writes that this node holds for the replicas. */
+  ask(request: ClientRequest, partitions: readonly PartitionId[], asking: Asking): void {
+    const { operation } = request;
+    if (this.#isHeldHere(operation, partitions))
+      return asking.answer({ kind: 'receipt', state: 'accepted', version: null, timeout: false });
+    const call = this.#call(request, partitions, asking);
+    if (isLocalWrite(operation))
+      this.#turn.at(call.startMs + Math.min(request.timeoutMs ?? holderMsMax, holderMsMax), () => this.#takeHere(call));
+    this.#whenPromoted(call, () => this.#begin(call));
+  }
+
+  /** Forwards a request of the node itself. */
+  send(request: SubRequest, partitions: readonly PartitionId[], asking: Asking): void {
+    this.#begin(this.#call(request, partitions, asking));
+  }
+
+  /** Has a replica of the partition run the wait stage for the request. */
+  waitAt(
+    partition: PartitionId,
+    { operation, after }: { readonly operation: ClientRequest['operation']; readonly after: After },
+    { isOpen, done }: { readonly isOpen: () => boolean; readonly done: (isReached: boolean) => void },
+  ): void {
+    const answer = (given: Answer): void => done(given.kind === 'key' && given.valid && given.behind !== true);
+    this.send({ operation, after, timeoutMs: after.waitMs, waitOnly: true }, [partition], { isOpen, answer });
+  }
+
+  /** False if `after` names nothing of the partition, or a remote replica is known to have applied all of it. */
+  mayLack(id: PartitionId, after: After): boolean {
+    const { slices } = this.#turn;
+    const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
+    if (marks === undefined || !isSeenIn(marks, slices.of(id), slices.roots)) return false;
+    const own = partIn(marks, slices.of(id), slices.roots);
+    if (!this.#parts.places.isAway(id) || own === null || own.dots.length > 0) return true;
+    const known = this.#seen(id).map((position) => meant.position(position));
+    return !own.positions.every((one) =>
+      known.some(({ origin, sequence }) => origin === one.origin && sequence >= one.sequence),
+    );
+  }
+
+  /**
+   * Adds to a local read what this node has shown to its clients and accepted from them. The read may go to a different replica than the
+   * previous one, and a client that stays on this node must never read backwards (I6, I13).
+   */
+  withShown(request: ClientRequest, partitions: readonly PartitionId[]): ClientRequest {
+    const { operation } = request;
+    if ((operation.kind !== 'list' && !isKeyRead(operation)) || operation.consistent) return request;
+    const { slices } = this.#turn;
+    const given = afterOf(request, (partitions[0] ?? 0) % slices.roots);
+    const byRoot = new Map(given?.partitions.map((part) => [part.partition, part]));
+    for (const id of partitions) {
+      const pending = this.#parts.partitions[id]?.pending;
+      if (pending === undefined || !this.#parts.places.isAway(id)) continue;
+      const keys = operation.kind === 'list' ? pending.keysWith(operation.prefix) : [operation.key];
+      const held = keys.flatMap((key) => pending.ofKey(key)).sort((a, b) => a.heldSinceMs - b.heldSinceMs);
+      const kept = held
+        .slice(-dotsMax)
+        .map(({ write }) => shown.dot(write.op.dot, rankOf(slices.of(id), slices.roots)));
+      const partition = id % slices.roots;
+      const { positions = [], dots = [] } = byRoot.get(partition) ?? {};
+      byRoot.set(partition, {
+        partition,
+        positions: [...positions, ...this.#seen(id)],
+        dots: [...dots, ...(this.#dots.get(id) ?? []), ...kept],
+      });
+    }
+    const waitMs = request.after !== undefined && 'waitMs' in request.after ? request.after.waitMs : orderMsMax;
+    return { ...request, after: { ...given, partitions: [...byRoot.values()], waitMs } };
+  }
+
+  /** `half` has split off `whole`. */
+  inherit(half: PartitionId, whole: PartitionId): void {
+    this.#dots.set(half, this.#dots.get(whole) ?? []);
+  }
+
+  /** Groups the partitions by the node that should serve them. `to` is null if no replica is reachable. */
+  groupsOf(partitions: readonly PartitionId[]): { readonly to: NodeId | null; readonly partitions: PartitionId[] }[] {
+    const { places } = this.#parts;
+    const groups = new Map<NodeId | null, PartitionId[]>();
+    for (const partition of partitions) {
+      const to = places.isAway(partition) ? places.holderOf(partition) : this.#turn.options.node;
+      if (groups.get(to)?.push(partition) === undefined) groups.set(to, [partition]);
+    }
+    return Array.from(groups, ([to, group]) => ({ to, partitions: group }));
+  }
+
+  #seen(id: PartitionId): Causality['positions'] {
+    return this.#parts.seen([id]).flatMap(({ positions }) => positions);
+  }
+
+  #call(request: SubRequest, partitions: readonly PartitionId[], asking: Asking): Call {
+    const { now, options } = this.#turn;
+    const progress = { isSent: request.id?.retry === true, isTakenHere: false };
+    // The serving node enforces the deadline. This timer covers a node that has gone silent.
+    if (request.timeoutMs !== null)
+      this.#turn.at(now.monoMs + request.timeoutMs + options.timing.fenceGraceMs + slackMs, () => {
+        if (asking.isOpen()) asking.answer(lateAnswer(this.#turn, retried(request, progress.isSent), partitions));
+      });
+    return { request, partitions, asking, startMs: now.monoMs, progress };
+  }
+
+  /** True for the receipt of a write that this node holds and the replicas may not have yet. */
+  #isHeldHere(operation: ClientRequest['operation'], [id = -1]: readonly number[]): boolean {
+    if (operation.kind !== 'receipt' || operation.wait || !this.#parts.places.isAway(id as PartitionId)) return false;
+    const { region, partitionCount } = this.#turn.options;
+    const named = ownReceipt(operation.receipt, region, partitionCount);
+    return named !== null && this.#parts.partitions[id]?.pending.find(named.dot) != null;
+  }
+
+  /** A consistent call first waits for the promotion of the pending writes that this node holds for its keys. */
+  #whenPromoted({ request, partitions, asking }: Call, run: () => void): void {
+    const keys = consistentKeysOf(request.operation);
+    const { slices } = this.#turn;
+    const ids = typeof keys === 'string' ? partitions : [...new Set(keys.map((key) => slices.partitionOf(key)))];
+    const next = (at: number): void => {
+      const partition = this.#parts.partitions[ids[at] ?? -1];
+      if (partition === undefined) return run();
+      const { pending, gates } = partition;
+      const held = (typeof keys === 'string' ? pending.keysWith(keys) : keys).flatMap((key) => pending.ofKey(key));
+      gates.wait(held, () => next(at + 1), asking.isOpen);
+    };
+    next(0);
+  }
+
+  /** A quorum-less write does not wait for a stalled replica. If that replica has accepted it too, it still takes effect once. */
+  #takeHere(call: Call): void {
+    const { partitions, asking, progress } = call;
+    if (!asking.isOpen()) return;
+    progress.isTakenHere = this.#handoff.serve(retried(this.#left(call), true), partitions, {
+      onAnswer: (answer) => {
+        // A refusal by this node says nothing about a write that another node may have accepted.
+        if (answer.kind === 'key') this.#answer(answer, { ...call, to: null });
+      },
+      onNothing: () => {},
+    });
+    progress.isSent ||= progress.isTakenHere;
+  }
+
+  #left({ request, startMs }: Call): SubRequest {
+    return shortened(request, this.#turn.now.monoMs - startMs);
+  }
+
+  #begin(call: Call): void {
+    const { operation, waitOnly, id } = call.request;
+    const { asking } = call;
+    const groups = this.groupsOf(call.partitions);
+    const answers: Answer[] = [];
+    const answer = (given: Answer): void => {
+      const isPaged = operation.kind === 'list' || operation.kind === 'conflicts' || isHistoryQuery(operation);
+      if (!isPaged || waitOnly === true || given.kind === 'error') return asking.answer(given);
+      if (answers.push(given) < groups.length) return;
+      const merged = isHistoryQuery(operation)
+        ? mergeQuery(operation, answers, this.#turn.slices.all().length)
+        : mergeAnswers(operation, answers);
+      asking.answer(answers.some((one) => 'behind' in one) ? behindOf(merged) : merged);
+    };
+    const first = { asking: { isOpen: asking.isOpen, answer }, mayBeDone: id?.retry === true, lookMs: 0, givenUp: 0 };
+    for (const group of groups) this.#attempt({ ...call, ...group, ...first });
+  }
+
+  #attempt(one: Attempt): void {
+    const { to, partitions, asking, mayBeDone, progress } = one;
+    if (!asking.isOpen()) return;
+    const { now, options, featuresOf, slices } = this.#turn;
+    const left = retried(this.#left(one), mayBeDone);
+    const onAnswer = (answer: Answer): void => {
+      // An earlier attempt, or this node, may have accepted the write, so a refusal is not definite.
+      if ((mayBeDone || progress.isTakenHere) && answer.kind === 'error' && refusals.has(answer.code))
+        this.#retry({ ...one, mayBeDone: true });
+      else this.#answer(answer, one);
+    };
+    if (to === null) {
+      const onNothing = (lookMs: number): void =>
+        this.#retry({ ...one, lookMs, mayBeDone: mayBeDone || !isKeyRead(left.operation) });
+      if (
+        left.waitOnly !== true &&
+        now.monoMs >= one.lookMs &&
+        this.#handoff.serve(left, partitions, { onAnswer, onNothing })
+      )
+        progress.isSent = true;
+      else if (left.timeoutMs === 0 && !mayBeDone) asking.answer(lateAnswer(this.#turn, left, partitions));
+      else this.#retry(one);
+      return;
+    }
+    const [first = 0 as PartitionId] = partitions;
+    const isOld = to !== options.node && featuresOf.get(to)?.has(afterFeature) !== true;
+    const { request, isUnchecked } = isOld
+      ? forOldReplica(left, first % slices.roots)
+      : { request: left, isUnchecked: false };
+    progress.isSent = true;
+    this.#parts.subRequests.send({
+      to,
+      partitions,
+      request,
+      givenUp: one.givenUp,
+      onAnswer: (answer) => onAnswer(isUnchecked ? behindOf(answer) : answer),
+      onEnd: (isDone) => {
+        if (!isDone && partitions.length === 1) this.#parts.places.denied(first, to);
+        this.#retry({ ...one, mayBeDone: mayBeDone || isDone, givenUp: one.givenUp + Number(isDone) });
+      },
+    });
+  }
+
+  #retry(one: Attempt): void {
+    this.#turn.at(this.#turn.now.monoMs + tryAgainMs, () => {
+      const [group, ...others] = this.groupsOf(one.partitions);
+      if (group !== undefined && others.length === 0) this.#attempt({ ...one, to: group.to });
+      // The partitions have moved to different nodes.
+      else this.#begin(one);
+    });
+  }
+
+  #answer(answer: Answer, { request: { after, waitOnly }, partitions, asking, to }: Call & Pick<Attempt, 'to'>): void {
+    // The writes may be lost with their replica. Later reads should not keep waiting for them.
+    const hasWaited = after !== undefined && 'waitMs' in after && after.waitMs !== 0 && waitOnly !== true;
+    if ('behind' in answer && hasWaited && to !== null) for (const id of partitions) this.#dots.delete(id);
+    const dot = answer.kind === 'key' && answer.receipt !== undefined ? parseReceipt(answer.receipt)?.dot : undefined;
+    const [id] = partitions;
+    if (dot !== undefined && id !== undefined) this.#dots.set(id, [...(this.#dots.get(id) ?? []), dot].slice(-dotsMax));
+    asking.answer(answer);
+  }
+}
+
+/**
+ * Translates a sub-request for a replica of 0.2, which waits only before a key read, until the read's deadline. While the region has such
+ * a replica, the wait stage sends it a separate wait before any other operation. `isUnchecked` is set if a node was downgraded in between.
+ */
+function forOldReplica(request: SubRequest, root: number): { request: SubRequest; isUnchecked: boolean } {
+  const { after: given, waitOnly, ...rest } = request;
+  const after = afterOf(request, root);
+  if (after === null || (given !== undefined && 'positions' in given)) return { request, isUnchecked: false };
+  const operation =
+    waitOnly === true ? ({ kind: 'get', key: placeholderKey, consistent: false } as const) : rest.operation;
+  if (!isKeyRead(operation) || operation.consistent) return { request: rest, isUnchecked: true };
+  const { positions = [], dots = [] } = after.partitions.find(({ partition }) => partition === root) ?? {};
+  const limitMs = Math.min(rest.timeoutMs ?? Infinity, after.waitMs ?? Infinity);
+  const timeoutMs = limitMs === Infinity ? null : limitMs;
+  return { request: { operation, timeoutMs, after: { positions, dots } }, isUnchecked: false };
+}
+
+function retried(request: SubRequest, mayBeDone: boolean): SubRequest {
+  return request.id === undefined || !mayBeDone ? request : { ...request, id: { ...request.id, retry: true } };
+}
+
+/** The response at the deadline if no replica has responded. */
+function lateAnswer(
+  { options }: Turn,
+  request: ClientRequest,
+  [partition = 0 as PartitionId]: readonly PartitionId[],
+): Answer {
+  const { operation, id } = request;
+  switch (operation.kind) {
+    case 'get':
+    case 'read':
+      return timedOutRead;
+    case 'list':
+      return timedOutList;
+    case 'history':
+    case 'range':
+      return timedOutQuery(operation);
+    case 'renewLeases':
+      return { kind: 'renewed', ended: [], timeout: true };
+    case 'receipt':
+      return { kind: 'receipt', state: 'accepted', version: null, timeout: true };
+    case 'resolve':
+      return writeAnswer('resolve', operation.ticket, { kind: 'undecided' });
+    case 'set':
+    case 'delete':
+    case 'update':
+    case 'swap':
+    case 'purge':
+    case 'txn':
+    case 'leaseGrant':
+    case 'leaseKeepAlive':
+    case 'leaseRevoke': {
+      if (id === undefined) break;
+      const ticket = ticketText({ region: options.region, partition: partition % options.partitionCount, ...id });
+      return writeAnswer(operation.kind, ticket, { kind: id.retry ? 'undecided' : 'timedOut' });
+    }
+    default:
+  }
+  return { kind: 'error', code: 'NO_LEADER', detail: 'no replica of the partition is reachable' };
+}

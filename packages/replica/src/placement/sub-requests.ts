@@ -1,0 +1,251 @@
+import type { NodeId, PartitionId } from '@skerry/base';
+import type { ClientRequest } from '@skerry/api';
+import type { PeerMessage } from '../turn/peer-message.ts';
+import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
+import type { PlacementMessage } from '../turn/placement-message.ts';
+import type { NodeAnswer, RequestHandle, Seen } from '../turn/replica-api.ts';
+import type { Turn } from '../turn/turn.ts';
+import { shownBy } from './scope.ts';
+
+type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }>;
+
+/** `waitOnly`: the receiver runs only the wait stage, and responds with an empty key response that may say `behind`. */
+export type SubRequest = ClientRequest & { readonly waitOnly?: true };
+
+/** The part of a request that one node serves. */
+export interface Assignment {
+  readonly partitions: readonly PartitionId[];
+  readonly request: SubRequest;
+  /** This node serves it although it hosts no replica; see `HintedHandoff`. */
+  readonly isHinted?: true;
+}
+
+interface Outgoing extends Assignment {
+  /** This node or a peer. */
+  readonly to: NodeId;
+  /** Earlier attempts that got no response. Giving up discards the work, so each attempt gets twice the time of the last. */
+  readonly givenUp?: number;
+  readonly onAnswer: (answer: NodeAnswer) => void;
+  /** The sub-request has failed. `mayBeDone`: a write may still take effect. */
+  readonly onEnd: (mayBeDone: boolean) => void;
+}
+
+export interface SentSubRequest {
+  /** Asks for the next page of a watch. */
+  readonly ready: () => void;
+  readonly cancel: () => void;
+}
+
+/** A sub-request that this node serves. `count` responses were sent, the last at `toldMs`. */
+interface Served extends Assignment {
+  readonly from: NodeId;
+  readonly ask: number;
+  count: number;
+  toldMs: number;
+}
+
+/** Responses are numbered, so that a watch notices a lost page. `answer` null: a keepalive that repeats the last number. */
+interface Told {
+  readonly answer: NodeAnswer | null;
+  readonly count: number;
+  readonly seen: Seen['partitions'];
+}
+
+/** Serves sub-requests like the requests of clients. */
+export interface SubRequestServer {
+  /** Returns false if one of the partitions is not on this node. */
+  serve(handle: RequestHandle, assignment: Assignment): boolean;
+  ready(handle: RequestHandle): void;
+  cancel(handle: RequestHandle): void;
+  seen(partitions: readonly PartitionId[]): Seen['partitions'];
+  /** Another node had applied this when it responded. */
+  onSeen(seen: Seen['partitions']): void;
+}
+
+/** The handles of clients are lower. */
+const firstHandle = 2 ** 50;
+/** An idle watch gets a keepalive this often, and is given up after three are missed. */
+const keepaliveMs = 5_000;
+/** Replaces a response's number if the partition left the node while it served the sub-request. */
+const goneCount = -1;
+const checkEveryMs = 250;
+const doublingsMax = 4;
+
+/** Sends sub-requests, and serves those of other nodes. One that this node sends to itself takes the same path, without the network. */
+export class SubRequests {
+  readonly #turn: Turn;
+  readonly #table: PeerRequests;
+  readonly #server: SubRequestServer;
+  readonly #served: Map<RequestHandle, Served> = new Map();
+  /** The keys of `#served`, by sender and number. */
+  readonly #handles: Map<string, RequestHandle> = new Map();
+  /** Sent to this node itself, and served in the next flush. */
+  readonly #own: (readonly [ask: number, assignment: Assignment])[] = [];
+  #nextHandle = firstHandle;
+  #checkedMs = 0;
+
+  constructor(turn: Turn, table: PeerRequests, server: SubRequestServer) {
+    this.#turn = turn;
+    this.#table = table;
+    this.#server = server;
+  }
+
+  /** Calls neither callback before it has returned. */
+  send(outgoing: Outgoing): SentSubRequest {
+    const { to, partitions, request, onAnswer, onEnd } = outgoing;
+    const turn = this.#turn;
+    const { open } = this.#table;
+    let received = 0;
+    let heardMs = turn.now.monoMs;
+    const say = (isOver: boolean): void => {
+      if (open.has(ask)) this.#transmit(to, { kind: 'asked', ask, isOver });
+    };
+    const fail = (mayBeDone: boolean): void => {
+      if (open.delete(ask)) onEnd(mayBeDone);
+    };
+    const giveUp = (): void => {
+      say(true);
+      fail(true);
+    };
+    const onResponse = (from: NodeId, response: PeerResponse): void => {
+      if (from !== to || response.kind !== 'told') return;
+      const told = response.answer as Told | null;
+      if (told === null || told.count === goneCount) return fail(told !== null);
+      heardMs = turn.now.monoMs;
+      const { answer, count, seen } = told;
+      // The network can repeat a response, or lose one.
+      if (answer !== null && count <= received) return;
+      if (count !== received + (answer === null ? 0 : 1)) return giveUp();
+      if (answer === null) return;
+      received = count;
+      if (from !== turn.options.node) this.#server.onSeen(seen);
+      if (answer.kind !== 'watch') open.delete(ask);
+      onAnswer(answer);
+    };
+    const ask = this.#table.add({
+      onResponse,
+      onCheck: () => turn.now.monoMs - heardMs >= this.#patienceMs(outgoing) && giveUp(),
+      onPeerDown: (node) => node === to && fail(true),
+    });
+    if (to === turn.options.node) this.#own.push([ask, outgoing]);
+    else turn.send(to, { kind: 'ask', ask, partitions: partitions.map((id) => turn.slices.numberOf(id)), request });
+    const cancel = (): void => {
+      say(true);
+      open.delete(ask);
+    };
+    return { ready: () => say(false), cancel };
+  }
+
+  flush(): void {
+    for (const [ask, assignment] of this.#own.splice(0))
+      if (this.#table.open.has(ask)) this.#serve(this.#turn.options.node, ask, assignment);
+  }
+
+  get isBehind(): boolean {
+    return this.#own.length > 0;
+  }
+
+  /** Returns false if the message is not about sub-requests. */
+  receive(from: NodeId, message: PeerMessage): message is SubRequestMessage {
+    if (message.kind === 'told') this.#table.receive(from, message);
+    else if (message.kind === 'asked') {
+      const handle = this.#handles.get(nameOf(from, message.ask));
+      if (handle !== undefined && message.isOver) this.#drop(handle);
+      else if (handle !== undefined) this.#server.ready(handle);
+    } else if (message.kind !== 'ask') return false;
+    else if (!this.#handles.has(nameOf(from, message.ask))) {
+      const partitions = message.partitions.flatMap((number) => this.#turn.slices.idOf(number) ?? []);
+      // One of the two nodes has not learned of a split yet.
+      if (partitions.length < message.partitions.length) this.#respond(from, message.ask, null);
+      else this.#serve(from, message.ask, { partitions, request: message.request as SubRequest });
+    }
+    return true;
+  }
+
+  peerDown(node: NodeId): void {
+    this.#table.peerDown(node);
+    for (const [handle, { from }] of [...this.#served]) if (from === node) this.#drop(handle);
+  }
+
+  /** Fails the sub-requests for a partition that has left this node, or all of them after a split (null), so that they are routed again. */
+  partitionGone(partition: PartitionId | null): void {
+    if (partition === null) for (const [ask] of this.#own.splice(0)) this.#respond(this.#turn.options.node, ask, null);
+    for (const [handle, { from, ask, partitions }] of [...this.#served]) {
+      if (partition !== null && !partitions.includes(partition)) continue;
+      this.#drop(handle);
+      this.#respond(from, ask, { answer: null, count: goneCount, seen: [] });
+    }
+  }
+
+  tick(): void {
+    const { monoMs } = this.#turn.now;
+    if (monoMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = monoMs;
+    for (const served of this.#served.values()) {
+      if (served.request.operation.kind !== 'watch' || monoMs - served.toldMs < keepaliveMs) continue;
+      served.toldMs = monoMs;
+      this.#respond(served.from, served.ask, { answer: null, count: served.count, seen: [] });
+    }
+    this.#table.check();
+  }
+
+  /** Sends the turn's responses to sub-requests, and returns the responses for clients. */
+  passOn(): ReturnType<Turn['takeAnswers']> {
+    if (this.#served.size === 0) return this.#turn.takeAnswers();
+    const answers: ReturnType<Turn['takeAnswers']> = [];
+    for (let taken = this.#turn.takeAnswers(); taken.length > 0; taken = this.#turn.takeAnswers()) {
+      for (const one of taken) {
+        if (one.handle < firstHandle) answers.push(one);
+        else this.#answered(one.handle, one.answer);
+      }
+    }
+    return answers;
+  }
+
+  #patienceMs({ request, givenUp = 0 }: Outgoing): number {
+    if (request.operation.kind === 'watch') return 3 * keepaliveMs;
+    const { roundTrips, options } = this.#turn;
+    return roundTrips.patienceMs(options.timing.forwardRetryMs) * 2 ** Math.min(givenUp, doublingsMax);
+  }
+
+  #answered(handle: RequestHandle, answer: NodeAnswer): void {
+    const served = this.#served.get(handle);
+    if (served === undefined) return;
+    const partitions = shownBy(served.request, served.partitions, this.#turn);
+    served.toldMs = this.#turn.now.monoMs;
+    if (answer.kind !== 'watch') this.#drop(handle);
+    this.#respond(served.from, served.ask, { answer, count: ++served.count, seen: this.#server.seen(partitions) });
+  }
+
+  #serve(from: NodeId, ask: number, assignment: Assignment): void {
+    const { partitions, request } = assignment;
+    const handle = this.#nextHandle++;
+    this.#served.set(handle, { from, ask, partitions, request, count: 0, toldMs: this.#turn.now.monoMs });
+    this.#handles.set(nameOf(from, ask), handle);
+    if (this.#server.serve(handle, assignment)) return;
+    this.#drop(handle);
+    this.#respond(from, ask, null);
+  }
+
+  #drop(handle: RequestHandle): void {
+    const served = this.#served.get(handle);
+    if (served === undefined) return;
+    this.#served.delete(handle);
+    this.#handles.delete(nameOf(served.from, served.ask));
+    this.#server.cancel(handle);
+  }
+
+  /** `told` null: this node has not begun the sub-request, and will not. */
+  #respond(to: NodeId, ask: number, told: Told | null): void {
+    this.#transmit(to, { kind: 'told', ask, answer: told });
+  }
+
+  #transmit(to: NodeId, message: SubRequestMessage): void {
+    if (to === this.#turn.options.node) this.receive(to, message);
+    else this.#turn.send(to, message);
+  }
+}
+
+function nameOf(node: NodeId, ask: number): string {
+  return `${ask} ${node}`;
+}

@@ -1,0 +1,244 @@
+import { equalBytes } from '@skerry/base';
+import { stampToText, valueType } from '@skerry/crdt';
+import type { Answer, HistoryEntry, HistoryOperation, RangeEntry, RangeOperation } from '@skerry/api';
+import type { Version } from '../state/history/chunk.ts';
+import { restoreGap, type HistoryFacts } from '../state/history/facts.ts';
+import { HistoryReader, type HistoryEvent, type Steps } from '../state/history/reader.ts';
+import type { StateMachine } from '../state/state-machine.ts';
+import { conflictKey } from '../state/values/ledger.ts';
+import { errorAnswer } from '../writes/answers.ts';
+import {
+  entryBytes,
+  formatPositions,
+  parsePositions,
+  positionAfter,
+  type HistoryQuery,
+  type Position,
+} from './history-pages.ts';
+import { isoTime } from './iso-time.ts';
+import { pageBytesMax } from './merge.ts';
+
+/* One partition's response to a query of its history. */
+
+export const historyDisabled = {
+  kind: 'error',
+  code: 'HISTORY_DISABLED',
+  detail: 'this region records no history; turn it on with `skerry history enable`',
+} as const;
+
+export function* answerQuery(state: StateMachine, operation: HistoryQuery, partitionCount: number): Steps<Answer> {
+  const { isEnabled: enabled, revision, oldestRevision, oldestMs, bytes } = state.header.history;
+  if (operation.kind === 'historyStatus') {
+    const status = { partition: state.partition, enabled, revision, oldestRevision, oldestMs, bytes };
+    return { kind: 'historyStatus', partitions: [status] };
+  }
+  if (!enabled) return historyDisabled;
+  return yield* operation.kind === 'range'
+    ? rangePage(state, operation)
+    : historyPage(state, operation, partitionCount);
+}
+
+function trimmed({ oldestRevision, oldestMs }: HistoryFacts, what: string): Answer {
+  const time = oldestMs === 0 ? '' : `, from ${isoTime(oldestMs)}`;
+  return errorAnswer(
+    'HISTORY_TRIMMED',
+    `${what} is older than the history; the oldest revision kept is ${oldestRevision}${time}`,
+  );
+}
+
+function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answer> {
+  const { key, prefix, timeMs, limit } = operation;
+  const facts = state.header.history;
+  const reader = new HistoryReader(state);
+  if (timeMs !== undefined && timeMs < facts.oldestMs) return trimmed(facts, isoTime(timeMs));
+  if (operation.recordedOnly === true && timeMs !== undefined && timeMs < facts.baseMs)
+    return errorAnswer(
+      'HISTORY_TRIMMED',
+      `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${facts.oldestRevision}, from ${isoTime(facts.baseMs)}`,
+    );
+  const asked = operation.revision ?? reader.revisionAt(timeMs ?? 0);
+  const isLost = asked < facts.compactedRevision && asked > facts.compactedRevision - restoreGap;
+  if (isLost)
+    return errorAnswer('REVISION_UNKNOWN', `revision ${asked} is not in the backup that this region was restored from`);
+  if (asked > facts.revision)
+    return errorAnswer('REVISION_UNKNOWN', `revision ${asked} does not exist yet; the latest one is ${facts.revision}`);
+  const revision = Math.max(asked, facts.oldestRevision);
+  if (revision > asked) {
+    // The oldest value that is kept of a key was written before the oldest revision, and is listed under its own.
+    const oldest = prefix ? null : yield* reader.versionAt(key, revision);
+    if (oldest === null || oldest.modRevision > asked) return trimmed(facts, `revision ${asked}`);
+  }
+  const entries: RangeEntry[] = [];
+  let bytes = 0;
+  for (let keys = prefix ? reader.keysAfter(key, operation.after) : [key]; keys.length > 0; yield) {
+    for (const one of keys) {
+      if (entries.length >= limit || bytes >= pageBytesMax)
+        return { kind: 'range', entries, next: entries.at(-1)?.key ?? null, timeout: false };
+      const past = state.owns(one) ? yield* reader.versionAt(one, revision) : null;
+      const entry = operation.changedOnly ? difference(one, past, reader.current(one)) : past && rangeEntry(one, past);
+      if (entry === null) continue;
+      const isUnknown = past === null && timeMs !== undefined && (yield* arrivedLate(state, one, { revision, timeMs }));
+      const isOtherType = entry.current?.version === null && valueType(state.values.read(one)?.value ?? null) !== null;
+      entries.push({ ...entry, ...(isUnknown && { arrivedLate: true }), ...(isOtherType && { otherType: true }) });
+      bytes += one.length + (entry.value?.length ?? 0) + (entry.current?.value?.length ?? 0);
+    }
+    keys = prefix ? reader.keysAfter(key, keys.at(-1) as string) : [];
+  }
+  return { kind: 'range', entries, next: null, timeout: false };
+}
+
+/** True if a key that this region lacked at `timeMs` may have existed in another one. */
+function* arrivedLate(
+  state: StateMachine,
+  key: string,
+  { revision, timeMs }: { revision: number; timeMs: number },
+): Steps<boolean> {
+  const reader = new HistoryReader(state);
+  const creation = yield* reader.changeAfter(key, revision);
+  if (creation === null || creation.region === state.regions.own) return false;
+  const created = yield* reader.versionAt(key, creation.revision);
+  return creation.region === null || (created?.stamp.wallMs ?? 0) <= timeMs;
+}
+
+function rangeEntry(key: string, version: Version | null): RangeEntry {
+  const { createRevision = 0, modRevision = 0, changeCount = 0 } = version ?? {};
+  return { key, ...shown(version), purged: version?.value === null, createRevision, modRevision, changeCount };
+}
+
+function difference(key: string, past: Version | null, current: Version | null): RangeEntry | null {
+  const isSame =
+    past?.value == null || current?.value == null ? past === current : equalBytes(past.value, current.value);
+  if (isSame) return null;
+  return {
+    ...rangeEntry(key, past),
+    current: shown(current),
+    ...((past?.isLeased === true || current?.isLeased === true) && { leased: true }),
+  };
+}
+
+/** Copies the value, because a view would keep its whole chunk in memory. */
+function shown(version: Version | null): Pick<RangeEntry, 'value' | 'version'> {
+  return { value: version?.value?.slice() ?? null, version: version === null ? null : stampToText(version.stamp) };
+}
+
+function* historyPage(state: StateMachine, operation: HistoryOperation, partitionCount: number): Steps<Answer> {
+  const { key, prefix, limit, sinceMs, before } = operation;
+  const facts = state.header.history;
+  if (sinceMs !== undefined && sinceMs <= facts.oldestMs && facts.oldestRevision > facts.baseRevision)
+    return trimmed(facts, isoTime(sinceMs));
+  const cursor = before === undefined ? null : parsePositions(before);
+  if (before !== undefined && (cursor === null || (prefix && cursor.partitionCount !== partitionCount)))
+    return errorAnswer(
+      'CURSOR_INVALID',
+      'before is not the next of an earlier page, or partitions have split since; start again',
+    );
+  const given = prefix ? cursor?.positions.get(state.partition) : [...(cursor?.positions.values() ?? [])][0];
+  const conflicts = !prefix && cursor === null && (yield* hasConflicts(state, key));
+  const page = { kind: 'history', entries: [] as HistoryEntry[], next: null, conflicts, timeout: false } as const;
+  if (cursor !== null && given === undefined) return page;
+  const from = given !== undefined && given.revision <= facts.revision ? given : { revision: facts.revision, skip: 0 };
+  if (from.revision < facts.oldestRevision && prefix) return trimmed(facts, `revision ${from.revision}`);
+  let reached: Position | undefined;
+  let bytes = 0;
+  for (const entry of (prefix ? changesOfPrefix : changesOfKey)(state, operation, from.revision)) {
+    if (entry === undefined) {
+      yield;
+      continue;
+    }
+    if (page.entries.length >= limit || bytes >= pageBytesMax) {
+      const position = { revision: entry.revision, skip: reached?.revision === entry.revision ? reached.skip : 0 };
+      return { ...page, next: formatPositions(new Map([[state.partition, position]]), partitionCount) };
+    }
+    reached = positionAfter(reached, entry);
+    if (entry.revision === from.revision && reached.skip <= from.skip) continue;
+    page.entries.push(entry);
+    bytes += entryBytes(entry);
+  }
+  return page;
+}
+
+/** Entries, and nothing between two pieces of work. */
+type Entries = Generator<HistoryEntry | void, void, undefined>;
+
+/** Follows the key's own chain, so the cost does not depend on the changes of other keys. */
+function* changesOfKey(state: StateMachine, { key, sinceMs = 0 }: HistoryOperation, from: number): Entries {
+  const reader = new HistoryReader(state);
+  const facts = state.header.history;
+  let revision = Math.max(from, facts.oldestRevision);
+  for (let version = yield* reader.versionAt(key, revision); ; yield) {
+    if (version !== null && version.modRevision <= facts.oldestRevision) {
+      if (version.stamp.wallMs >= sinceMs && version.modRevision <= from) yield baselineEntry(state, key, version);
+      return;
+    }
+    const change = version === null ? reader.deletionBefore(key, revision) : reader.change(key, version.modRevision);
+    if (change === null || change.wallMs < sinceMs) return;
+    yield entryOf(state, { change, version });
+    version = change.previous;
+    revision = change.revision - 1;
+  }
+}
+
+function* changesOfPrefix(state: StateMachine, { key: prefix, sinceMs = 0 }: HistoryOperation, from: number): Entries {
+  const reader = new HistoryReader(state);
+  /** For each key that was listed, the version that its next entry wrote. */
+  const versions: Map<string, Version | null> = new Map();
+  for (const changes of reader.changesDown(prefix, from, sinceMs)) {
+    for (const change of changes) {
+      const { key, revision } = change;
+      const known = versions.get(key);
+      yield entryOf(state, { change, version: known === undefined ? yield* reader.versionAt(key, revision) : known });
+      versions.set(key, change.previous);
+    }
+    yield;
+  }
+}
+
+function entryOf({ partition, header }: StateMachine, { change, version }: HistoryEvent): HistoryEntry {
+  const { key, revision, wallMs: timeMs, writer, note, deletedAs } = change;
+  const region = change.region ?? (writer === null ? null : (header.replicaRegions.get(writer) ?? null));
+  const stamp = deletedAs ?? version?.stamp;
+  return {
+    key,
+    revision,
+    partition,
+    timeMs,
+    region,
+    author: note?.author ?? null,
+    message: note?.message ?? null,
+    value: version?.value?.slice() ?? null,
+    version: stamp === undefined ? '' : stampToText(stamp),
+    deleted: deletedAs !== null,
+    purged: version?.value === null,
+    baseline: false,
+  };
+}
+
+function baselineEntry(state: StateMachine, key: string, version: Version): HistoryEntry {
+  const { modRevision: revision, stamp } = version;
+  const change = {
+    key,
+    revision,
+    wallMs: stamp.wallMs,
+    region: null,
+    writer: null,
+    note: null,
+    deletedAs: null,
+    previous: null,
+  };
+  return { ...entryOf(state, { change, version }), baseline: true };
+}
+
+const conflictsPerStep = 256;
+
+/** The ledger is small, so it needs no index by key. */
+function* hasConflicts(state: StateMachine, key: string): Steps<boolean> {
+  for (let below = state.header.conflicts.next; below > state.header.conflicts.first; yield) {
+    const end = below - conflictsPerStep;
+    for (const { number, record } of state.conflictsBelow(below)) {
+      if (number < end) break;
+      if (conflictKey(record) === key) return true;
+    }
+    below = end;
+  }
+  return false;
+}

@@ -1,0 +1,90 @@
+import { Fifo, type PartitionId } from '@skerry/base';
+import type { Answer } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import { errorAnswer } from '../writes/answers.ts';
+import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
+import { answerQuery, historyDisabled } from './history-queries.ts';
+import { whenLinearized } from './lists.ts';
+
+interface Job {
+  readonly steps: Steps<Answer>;
+  readonly asking: Asking;
+}
+
+/** Serves queries of the history. A query that exceeds the turn's time budget continues later, taking turns with the others. */
+export class HistoryReads {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  readonly #jobs: Fifo<Job> = new Fifo();
+
+  constructor(turn: Turn, partitions: readonly Partition[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+  }
+
+  get isBehind(): boolean {
+    return this.#jobs.size > 0;
+  }
+
+  read(
+    operation: HistoryQuery,
+    scope: readonly PartitionId[],
+    { timeoutMs, asking }: { readonly timeoutMs: number | null; readonly asking: Asking },
+  ): void {
+    const turn = this.#turn;
+    if (operation.kind === 'range' && operation.prefix && operation.revision !== undefined && turn.slices.count > 1)
+      return asking.answer(
+        errorAnswer('BAD_REQUEST', 'each partition counts its own revisions, so read a prefix at a time instead'),
+      );
+    if (!turn.mayUseHistory && operation.kind !== 'historyStatus') return asking.answer(historyDisabled);
+    const begin = (): void => this.#jobs.push({ steps: this.#answer(operation, scope), asking });
+    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
+    if (!turn.mayUseHistory || (operation.kind !== 'historyStatus' && !operation.consistent)) return begin();
+    const partitions = scope.map((id) => this.#partitions[id] as Partition);
+    const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
+    whenLinearized(partitions, keys, { run: begin, isOpen: asking.isOpen });
+  }
+
+  flush(): void {
+    for (let job = this.#jobs.peek(); job !== undefined; job = this.#jobs.peek()) {
+      this.#jobs.shift();
+      if (!job.asking.isOpen()) continue;
+      const step = job.steps.next();
+      if (step.done === true) job.asking.answer(step.value);
+      else this.#jobs.push(job);
+      if (!this.#turn.hasTime()) return;
+    }
+  }
+
+  *#answer(operation: HistoryQuery, scope: readonly PartitionId[]): Steps<Answer> {
+    const partitionCount = this.#turn.slices.all().length;
+    const answers: Answer[] = [];
+    for (const id of scope) {
+      const answer = yield* this.#answerOf(id, operation, partitionCount);
+      if (answer.kind === 'error') return answer;
+      answers.push(answer);
+    }
+    return mergeQuery(operation, answers, partitionCount);
+  }
+
+  /** Starts again if a snapshot replaces the state, or trimming overtakes the read. */
+  *#answerOf(id: PartitionId, operation: HistoryQuery, partitionCount: number): Steps<Answer> {
+    for (; ; yield) {
+      const { state } = this.#partitions[id] as Partition;
+      const { generation } = state.header.history;
+      const steps = answerQuery(state, operation, partitionCount);
+      try {
+        while (state === this.#partitions[id]?.state && generation === state.header.history.generation) {
+          const step = steps.next();
+          if (step.done === true) return step.value;
+          yield;
+        }
+      } catch (error) {
+        if (!(error instanceof TrimmedMeanwhile)) throw error;
+      }
+    }
+  }
+}

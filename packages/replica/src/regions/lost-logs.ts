@@ -1,0 +1,100 @@
+import { ByteReader, type RegionId, type ReplicaId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { decodeCommand } from '../state/command.ts';
+import { regions as regionCommands } from '../state/commands/regions.ts';
+import { abroadFeature, safeEvictionFeature } from '../state/features.ts';
+import { isGone, isReplaced } from '../state/regions/ended-logs.ts';
+import { decodeRegionEntry } from '../state/regions/region-entry.ts';
+import type { Heard } from './heard.ts';
+import type { LinkMessage } from './link-message.ts';
+
+const lookEveryMs = 2_000;
+/** Time for the remaining regions to pass each other what they have of a replaced log, and to complete its transactions. */
+const discardAfterMs = 30_000;
+
+const endingCodes: ReadonlySet<number | undefined> = new Set(
+  [regionCommands.regionSet, regionCommands.retain, regionCommands.remote].map(({ code }) => code),
+);
+
+/**
+ * True if the leader must propose `safeEviction` before this command. Version 0.2 cannot apply that, so a partition switches only when
+ * the earlier rule could show half a transaction or drop the share of a bounded counter.
+ */
+export function needsSafeEviction({ state, turn }: PartitionCore, bytes: Uint8Array): boolean {
+  const { header, regions } = state;
+  if (!endingCodes.has(bytes[0]) || header.features.has(safeEvictionFeature)) return false;
+  const command = decodeCommand(new ByteReader(bytes));
+  let isNeeded = false;
+  if (command.kind === 'regionSet') isNeeded = command.evicted && isAtStake(header.features);
+  else if (command.kind === 'retain')
+    isNeeded =
+      !regions.arrivals.isEmpty &&
+      command.reports.some(({ region, report }) => header.regions.get(region)?.report?.origin !== report.origin);
+  else if (command.kind === 'remote' && regions.isEnded(command.origin, command.region))
+    isNeeded = command.entries
+      .map((entry) => decodeRegionEntry(entry))
+      .some(({ whole, effects }) => whole !== undefined || effects.some(({ op }) => op.body.type === 'boundedCounter'));
+  return isNeeded && turn.regionKnows(safeEvictionFeature);
+}
+
+function isAtStake(used: ReadonlySet<string>): boolean {
+  return used.has(abroadFeature) || used.has('boundedCounter');
+}
+
+/** The leader's handling of logs whose regions were evicted or rebuilt, and which may end in the middle of a transaction. */
+export class LostLogs {
+  readonly #partition: PartitionCore;
+  readonly #heard: Heard;
+  readonly #send: (to: RegionId, message: LinkMessage) => void;
+  /** For each replaced log with held entries: its position, and since when that has not moved while all regions were reachable. */
+  readonly #stuck: Map<ReplicaId, { readonly position: string; readonly sinceMs: number }> = new Map();
+  #lookedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(partition: PartitionCore, heard: Heard, send: (to: RegionId, message: LinkMessage) => void) {
+    this.#partition = partition;
+    this.#heard = heard;
+    this.#send = send;
+  }
+
+  clear(): void {
+    this.#stuck.clear();
+  }
+
+  tick(): void {
+    const { state, turn, proposals } = this.#partition;
+    if (turn.now.monoMs - this.#lookedMs < lookEveryMs) return;
+    this.#lookedMs = turn.now.monoMs;
+    const { header, regions } = state;
+    // A region can also have been evicted before the upgrade.
+    const isSwitchDue =
+      !header.features.has(safeEvictionFeature) && regions.out().length > 0 && isAtStake(header.features);
+    if (isSwitchDue && turn.regionKnows(safeEvictionFeature)) proposals.proposeOwn({ kind: 'safeEviction' });
+    if (turn.slices.count === 1) return;
+    const known = { header, region: regions.own };
+    for (const [origin, { region }] of header.origins) {
+      if (isGone(origin, known)) this.#pullHeld(origin, region);
+      if (isReplaced(origin, known)) this.#discardIfStuck(origin);
+    }
+  }
+
+  /** Heartbeats do not report entries that a region holds back, and those may be the parts that this region lacks. */
+  #pullHeld(origin: ReplicaId, owner: RegionId): void {
+    const { regions } = this.#partition.state;
+    for (const { region } of regions.active())
+      if (region !== owner && this.#heard.isFresh(region))
+        this.#send(region, { kind: 'pull', origin, from: regions.received(origin) + 1, again: true });
+  }
+
+  #discardIfStuck(origin: ReplicaId): void {
+    const { state, turn, proposals } = this.#partition;
+    const { header, regions } = state;
+    const [applied, received] = [regions.applied(origin), regions.received(origin)];
+    if (applied === received || !regions.active().every(({ region }) => this.#heard.isFresh(region)))
+      return void this.#stuck.delete(origin);
+    const position = `${applied}/${received}`;
+    const stuck = this.#stuck.get(origin);
+    if (stuck?.position !== position) this.#stuck.set(origin, { position, sinceMs: turn.now.monoMs });
+    else if (turn.now.monoMs - stuck.sinceMs >= discardAfterMs && header.features.has(safeEvictionFeature))
+      proposals.proposeOwn({ kind: 'discardHeld', origin });
+  }
+}

@@ -1,0 +1,78 @@
+import type { RegionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { regionStatusFeature } from '../state/features.ts';
+import type { RegionRecord } from '../state/regions/region-record.ts';
+import type { RegionProgress } from '../turn/progress-message.ts';
+import type { Agreements } from './agreements.ts';
+import { ClockOffsets } from './clock-offsets.ts';
+import { CommitTimes } from './commit-times.ts';
+import type { Heard } from './heard.ts';
+import type { LinkMessage } from './link-message.ts';
+
+interface OutboundParts {
+  readonly heard: Heard;
+  readonly agreements: Agreements;
+  readonly send: (to: RegionId, message: LinkMessage) => void;
+}
+
+const askClockEveryMs = 1_000;
+
+/** What one partition knows of the outbound direction: the writes that other regions have not confirmed, and those regions' clocks. */
+export class Outbound {
+  readonly commitTimes: CommitTimes = new CommitTimes();
+  readonly #partition: PartitionCore;
+  readonly #parts: OutboundParts;
+  readonly #clocks: ClockOffsets = new ClockOffsets();
+  readonly #askedMs: Map<RegionId, number> = new Map();
+
+  constructor(partition: PartitionCore, parts: OutboundParts) {
+    this.#partition = partition;
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    const { id, isLeader, state, turn } = this.#partition;
+    if (this.commitTimes.isFull)
+      this.commitTimes.thin(Array.from(state.header.regions.values(), (record) => this.confirmed(record) + 1));
+    if (id !== 0 || !isLeader) return;
+    const { monoMs } = turn.now;
+    for (const region of state.header.regions.keys()) {
+      const isDue = monoMs - (this.#askedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
+      if (!isDue || !this.#parts.agreements.regionHas(region, regionStatusFeature)) continue;
+      this.#askedMs.set(region, monoMs);
+      this.#parts.send(region, { kind: 'clockAsk', asker: turn.options.replica, sentMs: Math.floor(monoMs) });
+    }
+  }
+
+  receive(from: RegionId, message: Extract<LinkMessage, { kind: 'clockAsk' | 'clock' }>): void {
+    const { clocks, now, options } = this.#partition.turn;
+    if (message.kind === 'clockAsk')
+      this.#parts.send(from, { ...message, kind: 'clock', wallMs: Math.max(0, Math.floor(clocks.wallMs())) });
+    else if (message.asker === options.replica) this.#clocks.measured(from, message, now.monoMs);
+  }
+
+  /** The last entry of this region's log that the other region has confirmed. */
+  confirmed({ region, report }: RegionRecord): number {
+    const { origin } = this.#partition.state.header;
+    const reported = report?.positions.get(origin) ?? 0;
+    const told = this.#parts.heard.of(region);
+    if (told === null) return reported;
+    // A region that writes a new log was rebuilt or restored, and has lost what it had reported.
+    return Math.max(told.positions.get(origin) ?? 0, told.heartbeat.origin === report?.origin ? reported : 0);
+  }
+
+  progress(record: RegionRecord): RegionProgress {
+    const { state, turn, canPropose } = this.#partition;
+    const { region } = record;
+    const nowMs = turn.clocks.wallMs();
+    const theirMs = this.#clocks.wallMs(region, turn.now.monoMs);
+    const clockOffsetMs = theirMs === null ? null : Math.round(theirMs - nowMs) || 0;
+    // A node without a leader misses new writes, and eviction discards a region's positions.
+    if (!canPropose || record.outSince !== null) return { region, writes: null, oldestMs: null, clockOffsetMs };
+    const confirmed = this.confirmed(record);
+    const writes = Math.max(0, state.regions.received(state.header.origin) - confirmed);
+    const sinceMs = writes === 0 ? nowMs : this.commitTimes.of(state, confirmed + 1);
+    const oldestMs = sinceMs === null ? null : Math.max(0, Math.round(nowMs - sinceMs));
+    return { region, writes, oldestMs, clockOffsetMs };
+  }
+}

@@ -1,0 +1,50 @@
+import type { PartitionId } from '@skerry/base';
+import type { Answer } from '@skerry/api';
+import type { SubRequest } from '../placement/sub-requests.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { RequestHandle } from '../turn/replica-api.ts';
+import type { Asker, WriteEnd } from '../writes/waiting-writes.ts';
+
+export interface RequestTable {
+  readonly nowMs: () => number;
+  readonly finish: (open: OpenRequest, answer: Answer) => void;
+  readonly writeAnswer: (open: OpenRequest, end: WriteEnd) => Answer;
+}
+
+/** The node's one record of a request, from its arrival to its response. */
+export class OpenRequest implements Asker {
+  readonly handle: RequestHandle;
+  /** As it arrived. Each stage passes a copy with the remaining time to the next. */
+  readonly request: SubRequest;
+  /** The partitions that a sub-request is for; null: the request comes from a client. */
+  readonly partitions: readonly PartitionId[] | null;
+  readonly sinceMs: number;
+  /** False once it has been answered or cancelled. */
+  open = true;
+  stage: 'wait' | 'serve' | 'forward' = 'serve';
+  /** The wait stage timed out. */
+  behind = false;
+  readonly #table: RequestTable;
+
+  constructor(table: RequestTable, handle: RequestHandle, request: SubRequest, partitions: OpenRequest['partitions']) {
+    this.#table = table;
+    this.handle = handle;
+    this.request = request;
+    this.partitions = partitions;
+    this.sinceMs = table.nowMs();
+  }
+
+  /** Only the first response counts. */
+  answer(answer: Answer): void {
+    if (this.open) this.#table.finish(this, answer);
+  }
+
+  /** The write path clears `open` before it calls this. */
+  tell(end: WriteEnd): void {
+    this.#table.finish(this, this.#table.writeAnswer(this, end));
+  }
+
+  asking(): Asking {
+    return { isOpen: () => this.open, answer: (answer) => this.answer(answer) };
+  }
+}

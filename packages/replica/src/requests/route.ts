@@ -1,0 +1,33 @@
+import type { PartitionId } from '@skerry/base';
+import type { Places } from '../placement/places.ts';
+import { scopeOf } from '../placement/scope.ts';
+import { isHistoryQuery } from '../reads/history-pages.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { OpenRequest } from './open-request.ts';
+
+/**
+ * - `serve`: all partitions of the request are on this node.
+ * - `forward`: some are on other nodes.
+ * - `family`: the request names an initial partition that has split, and each descendant gets its own copy.
+ */
+export type Route = 'serve' | 'forward' | 'family';
+
+/** The route stage. A sub-request is never forwarded again: its sender chose this node. */
+export function routeOf(open: OpenRequest, turn: Turn, places: Places): Route {
+  if (open.partitions !== null || (places.awayCount === 0 && !turn.slices.isSplit)) return 'serve';
+  // A node of an earlier version would not understand the request, and no partition of its region has a history.
+  if (isHistoryQuery(open.request.operation) && !turn.mayUseHistory) return 'serve';
+  if (open.request.operation.kind === 'purge' && turn.regionHistory().generation === 0) return 'serve';
+  const scope = scopeOf(open.request.operation, turn);
+  // During a split some partition numbers are unused. They count as absent, so that only the existing ones are read.
+  if (scope === 'all')
+    return places.awayCount > 0 || turn.slices.all().length < turn.slices.count ? 'forward' : 'serve';
+  if (scope.length > 1) return 'family';
+  return scope.some((id) => places.isAway(id)) ? 'forward' : 'serve';
+}
+
+/** The partitions that serve the request. */
+export function partitionsOf({ partitions, request }: OpenRequest, turn: Turn): readonly PartitionId[] {
+  const scope = partitions ?? scopeOf(request.operation, turn);
+  return scope === 'all' ? turn.slices.all() : scope;
+}

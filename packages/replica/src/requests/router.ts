@@ -1,0 +1,265 @@
+import { NumberTable, type PartitionId } from '@skerry/base';
+import type { Answer, ClientRequest } from '@skerry/api';
+import { Families, isFamilyPart } from '../placement/families.ts';
+import { JoinedWatch } from '../placement/joined-watch.ts';
+import type { Places } from '../placement/places.ts';
+import { RequestForwarder } from '../placement/request-forwarder.ts';
+import { afterOf, scopeOf, shortened } from '../placement/scope.ts';
+import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
+import { parseCursor } from '../reads/cursors.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { PeerRequests } from '../turn/peer-requests.ts';
+import type { RequestHandle } from '../turn/replica-api.ts';
+import type { Turn } from '../turn/turn.ts';
+import { refusalOf } from '../turn/validate.ts';
+import { behindOf, readAnswer } from '../writes/answers.ts';
+import { LaggingWatches } from './lagging-watches.ts';
+import { OpenRequest, type RequestTable } from './open-request.ts';
+import { partitionsOf, routeOf, type Route } from './route.ts';
+import { ServeStage, type ServeParts } from './serve-stage.ts';
+import { ShownHere } from './shown-here.ts';
+import { WaitStage } from './wait-stage.ts';
+
+/** A wait without a limit ends early if a busy replica rejects it. */
+const waitAgainMs = 100;
+
+export interface RequestRouterParts extends ServeParts, Pick<SubRequestServer, 'seen' | 'onSeen'> {
+  readonly places: Places;
+  readonly peerRequests: PeerRequests;
+}
+
+/** Holds the node's table of open requests, and takes each request through the route, wait and serve stages. */
+export class RequestRouter {
+  readonly subRequests: SubRequests;
+  readonly #turn: Turn;
+  readonly #parts: RequestRouterParts;
+  readonly #table: RequestTable;
+  /** Requests of clients and sub-requests of nodes. A watch is in here only until it has started. */
+  readonly #open: NumberTable<OpenRequest> = new NumberTable();
+  readonly #waitStage: WaitStage;
+  readonly #serveStage: ServeStage;
+  readonly #forwarder: RequestForwarder;
+  readonly #families: Families;
+  readonly #shownHere: ShownHere;
+  readonly #joined: Map<RequestHandle, JoinedWatch> = new Map();
+  readonly #lagging: LaggingWatches;
+
+  constructor(turn: Turn, parts: RequestRouterParts) {
+    const { partitions, places, keyReads, seen, onSeen } = parts;
+    this.#turn = turn;
+    this.#parts = parts;
+    this.#table = {
+      nowMs: () => turn.now.monoMs,
+      finish: (open, answer) => this.#finish(open, answer),
+      writeAnswer: (open, end) => this.#serveStage.writeAnswer(open, end),
+    };
+    this.subRequests = new SubRequests(turn, parts.peerRequests, {
+      serve: (handle, assignment) => this.#subRequest(handle, assignment),
+      ready: (handle) => this.ready(handle),
+      cancel: (handle) => this.cancel(handle),
+      seen,
+      onSeen,
+    });
+    const forwarder = new RequestForwarder(turn, { partitions, places, subRequests: this.subRequests, seen });
+    const proceed = this.#proceed.bind(this);
+    this.#forwarder = forwarder;
+    this.#waitStage = new WaitStage(turn, { partitions, places, forwarder, keyReads, proceed });
+    this.#serveStage = new ServeStage(turn, parts, (asking) => this.#historyStatus(asking));
+    this.#families = new Families(turn, forwarder);
+    this.#shownHere = new ShownHere(turn, partitions, places);
+    this.#lagging = new LaggingWatches({
+      wait: (open, isOpen, done) => this.#waitForWatch(open, isOpen, done),
+      restart: ({ handle, request: { operation } }) => {
+        this.cancel(handle);
+        if (operation.kind === 'watch')
+          this.request(handle, { operation: { ...operation, cursor: '' }, timeoutMs: null }, true);
+      },
+    });
+  }
+
+  get openCount(): number {
+    return this.#open.size;
+  }
+
+  get isBehind(): boolean {
+    return this.subRequests.isBehind || this.#waitStage.isBehind;
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    return { ...this.#serveStage.metrics(), requests_open: this.#open.size };
+  }
+
+  /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
+  request(handle: RequestHandle, request: ClientRequest, isAdmitted = false): void {
+    this.#start(new OpenRequest(this.#table, handle, request, null), isAdmitted);
+  }
+
+  /** Returns false if one of the partitions is not on this node. */
+  #subRequest(handle: RequestHandle, { request, partitions, isHinted }: Assignment): boolean {
+    if (isHinted !== true && partitions.some((id) => this.#parts.places.isAway(id))) return false;
+    const isPart =
+      scopeOf(request.operation, this.#turn) === 'all' ||
+      request.operation.kind === 'watch' ||
+      request.waitOnly === true;
+    const isAdmitted = isPart || (this.#turn.slices.isSplit && isFamilyPart(request));
+    this.#start(new OpenRequest(this.#table, handle, request, partitions), isAdmitted);
+    return true;
+  }
+
+  #start(open: OpenRequest, isAdmitted: boolean): void {
+    const { limits } = this.#turn.options;
+    const refusal = refusalOf(open.request.operation, limits);
+    if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
+    if (!isAdmitted && this.#open.size >= limits.requestsOpenMax)
+      return this.#serveStage.refuse(open, 'OVERLOADED', 'node busy; retry or raise limits.requestsOpenMax');
+    this.#waitStage.enter(open, routeOf(open, this.#turn, this.#parts.places));
+    // A request that was answered immediately, such as a local get, never enters the table.
+    if (open.open) this.#open.set(open.handle, open);
+  }
+
+  #proceed(open: OpenRequest, request: SubRequest, route: Route): void {
+    open.stage = route === 'serve' ? 'serve' : 'forward';
+    const { operation } = request;
+    if (request.waitOnly === true) return open.answer(readAnswer(null, null));
+    if (operation.kind === 'watch') return this.#watch(open, operation, route);
+    if (route === 'serve') return this.#serveStage.serve(open, request);
+    const partitions = partitionsOf(open, this.#turn);
+    const asking = this.#shownHere.before(request, open.asking());
+    if (route === 'family') this.#families.ask(request, partitions, asking);
+    else this.#forwarder.ask(request, partitions, asking);
+  }
+
+  #watch(open: OpenRequest, operation: Extract<ClientRequest['operation'], { kind: 'watch' }>, route: Route): void {
+    const { handle, partitions: scope } = open;
+    const { watches } = this.#parts;
+    const { options, slices } = this.#turn;
+    const { cursor } = operation;
+    if (scope === null && (route === 'serve' ? watches.count : this.#joined.size) >= options.limits.watchersMax)
+      return this.#serveStage.refuse(open, 'OVERLOADED', 'too many watches; raise limits.watchersMax');
+    if (cursor !== null && cursor !== '' && parseCursor(cursor, options.region, slices) === null)
+      return this.#serveStage.refuse(open, 'CURSOR_INVALID', 'the cursor is not valid for this cluster');
+    this.#close(open);
+    if (open.behind) this.#lagging.add(open);
+    if (route === 'serve') watches.start(handle, operation, scope && new Set(scope));
+    else {
+      const parts = { turn: this.#turn, forwarder: this.#forwarder, subRequests: this.subRequests };
+      const partitions = partitionsOf(open, this.#turn);
+      this.#joined.set(
+        handle,
+        new JoinedWatch(parts, { handle, operation, partitions, onOver: () => this.#joined.delete(handle) }),
+      );
+    }
+  }
+
+  #waitForWatch(open: OpenRequest, isOpen: () => boolean, done: () => void): void {
+    const { request } = open;
+    const { partitions = [] } = afterOf(request, 0) ?? {};
+    const condition = { request, after: { partitions, waitMs: null }, limitMs: null, isOpen };
+    this.#waitStage.reach({ ...condition, partitions: partitionsOf(open, this.#turn) }, (isReached) => {
+      if (isReached) done();
+      else this.#turn.at(this.#turn.now.monoMs + waitAgainMs, () => this.#waitForWatch(open, isOpen, done));
+    });
+  }
+
+  #finish(open: OpenRequest, answer: Answer): void {
+    this.#close(open);
+    this.#turn.answer(open.handle, open.behind ? behindOf(answer) : answer);
+  }
+
+  #close(open: OpenRequest): void {
+    open.open = false;
+    this.#open.delete(open.handle);
+  }
+
+  /** A consistent read of a key on another node, for a transaction. */
+  look(key: string, asking: Asking): void {
+    const request = { operation: { kind: 'get', key, consistent: true }, timeoutMs: null } as const;
+    this.#forwarder.send(request, [this.#turn.slices.partitionOf(key)], asking);
+  }
+
+  #historyStatus(asking: Asking): void {
+    const request = { operation: { kind: 'historyStatus' }, timeoutMs: null } as const;
+    const all = this.#turn.slices.all();
+    if (this.#turn.mayUseHistory) this.#forwarder.send(request, all, asking);
+    else this.#parts.historyReads.read(request.operation, all, { timeoutMs: null, asking });
+  }
+
+  /** The client has room for the next page of its watch. */
+  ready(handle: RequestHandle): void {
+    const joined = this.#joined.get(handle);
+    if (joined === undefined) this.#parts.watches.ready(handle);
+    else joined.ready();
+  }
+
+  /** The caller no longer wants a response. A write that is under way may still be applied. */
+  cancel(handle: RequestHandle): void {
+    const open = this.#open.get(handle);
+    if (open !== undefined) this.#close(open);
+    this.#parts.watches.stop(handle);
+    this.#joined.get(handle)?.stop();
+    this.#joined.delete(handle);
+    this.#lagging.delete(handle);
+  }
+
+  flush(): void {
+    this.#lagging.flush();
+    this.#waitStage.flush();
+    this.subRequests.flush();
+  }
+
+  /** Sends the responses to sub-requests, and returns those for this node's clients. */
+  takeAnswers(): ReturnType<Turn['takeAnswers']> {
+    const answers = this.subRequests.passOn();
+    this.#lagging.mark(answers);
+    return answers;
+  }
+
+  /** A partition is about to split or leave: watchers first receive all that it has applied. */
+  updateWatches(): void {
+    this.#parts.watches.tellAll();
+    for (const { handle, answer } of this.takeAnswers()) this.#turn.answer(handle, answer);
+  }
+
+  /** The partition has left this node, so the requests that wait for it here are routed again. */
+  moveAway(partition: PartitionId): void {
+    this.updateWatches();
+    this.subRequests.partitionGone(partition);
+    this.#shownHere.partitionGone(partition);
+    const isHeld = (open: OpenRequest): boolean =>
+      open.stage === 'wait' || (open.stage === 'serve' && partitionsOf(open, this.#turn).includes(partition));
+    this.#routeAgain(this.#takeOpen(isHeld), this.#parts.watches.takeOf(partition));
+  }
+
+  /** `half` has split off `whole`. Every open request is routed again, to the partitions that now have its keys. */
+  split(half: PartitionId, whole: PartitionId): void {
+    this.#forwarder.inherit(half, whole);
+    const calls = this.#takeOpen((open) => partitionsOf(open, this.#turn).length > 0);
+    const joined = Array.from(this.#joined, ([handle, watch]) => ({ handle, operation: watch.take() }));
+    this.#joined.clear();
+    this.subRequests.partitionGone(null);
+    for (const { writes } of this.#parts.partitions) writes.dropUnwanted();
+    this.#routeAgain(calls, [...joined, ...this.#parts.watches.takeOf(null)]);
+  }
+
+  /** Removes requests of clients from the table. They are sorted by arrival, because a client may pipeline writes of one key. */
+  #takeOpen(isMeant: (open: OpenRequest) => boolean): OpenRequest[] {
+    const taken = this.#open
+      .entries()
+      .flatMap(([, open]) => (open.open && open.partitions === null && isMeant(open) ? [open] : []));
+    for (const open of taken) this.#close(open);
+    return taken.sort((a, b) => a.sinceMs - b.sinceMs || a.handle - b.handle);
+  }
+
+  #routeAgain(
+    calls: readonly OpenRequest[],
+    watches: readonly { readonly handle: RequestHandle; readonly operation: ClientRequest['operation'] | null }[],
+  ): void {
+    for (const open of calls) {
+      const request = shortened(open.request, this.#turn.now.monoMs - open.sinceMs);
+      this.request(open.handle, { ...request, ...(request.id && { id: { ...request.id, retry: true } }) }, true);
+    }
+    for (const { handle, operation } of watches)
+      if (operation !== null) this.request(handle, { operation, timeoutMs: null }, true);
+    this.#lagging.waitAgain();
+  }
+}

@@ -1,0 +1,231 @@
+import { assertPresent, type PartitionId } from '@skerry/base';
+import type { Value } from '@skerry/crdt';
+import { ticketText, type Answer, type ClientRequest, type ReplicaErrorCode, type WriteOperation } from '@skerry/api';
+import type { Admin } from '../admin/admin.ts';
+import type { Growth } from '../admin/growth.ts';
+import { switchHistory } from '../admin/history-switch.ts';
+import type { RegionDirectory } from '../admin/region-directory.ts';
+import type { Quorumless } from '../offline/quorumless.ts';
+import type { Partition } from '../partition.ts';
+import { withOrder } from '../placement/families.ts';
+import { isLocalWrite } from '../placement/scope.ts';
+import { conflictsPage } from '../reads/conflicts.ts';
+import { historyDisabled } from '../reads/history-queries.ts';
+import type { HistoryReads } from '../reads/history-reads.ts';
+import type { KeyReads } from '../reads/key-reads.ts';
+import { inScope, type Lists } from '../reads/lists.ts';
+import { tellReceipt } from '../reads/receipt-reads.ts';
+import { readAnewIfForgotten, refusalOfReads } from '../reads/txn-reads.ts';
+import type { Watches } from '../reads/watches.ts';
+import { ownReceipt, ownTicket } from '../state/names.ts';
+import { subjectOf } from '../state/result.ts';
+import type { KeyRecord } from '../state/values/key-record.ts';
+import type { Transactions } from '../transactions/transactions.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../turn/validate.ts';
+import { errorAnswer, isOfOtherWrite, reusedId, withSubject, writeAnswer } from '../writes/answers.ts';
+import { afterGrantRecord, serveLeaseQuery } from '../writes/lease-keys.ts';
+import { withLimit } from '../writes/limited.ts';
+import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
+import type { WriteEnd } from '../writes/waiting-writes.ts';
+import type { OpenRequest } from './open-request.ts';
+import { partitionsOf } from './route.ts';
+
+export interface ServeParts {
+  readonly partitions: readonly Partition[];
+  readonly transactions: Transactions;
+  readonly quorumless: Quorumless;
+  readonly watches: Watches;
+  readonly keyReads: KeyReads;
+  readonly lists: Lists;
+  readonly historyReads: HistoryReads;
+  readonly admin: Admin;
+  readonly regions: RegionDirectory;
+  readonly growth: Growth;
+}
+
+/** The serve stage: hands a request whose partitions are on this node to the part that carries it out. */
+export class ServeStage {
+  readonly #turn: Turn;
+  readonly #parts: ServeParts;
+  readonly #read = (key: string): KeyRecord | null =>
+    this.#partition(this.#turn.slices.partitionOf(key)).state.read(key);
+  readonly #readValue = (key: string): Value | null => this.#read(key)?.value ?? null;
+  readonly #historyStatus: (asking: Asking) => void;
+  #count = 0;
+  #errorCount = 0;
+
+  constructor(turn: Turn, parts: ServeParts, historyStatus: (asking: Asking) => void) {
+    this.#historyStatus = historyStatus;
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    return { requests_total: this.#count, request_errors_total: this.#errorCount };
+  }
+
+  /** Rejects a request that has not reached this stage. */
+  refuse(open: OpenRequest, code: ReplicaErrorCode, detail: string): void {
+    this.#count++;
+    this.#errorCount++;
+    open.answer(errorAnswer(code, detail));
+  }
+
+  serve(open: OpenRequest, request: ClientRequest): void {
+    const refusal = this.#parts.transactions.refusalOf(request) ?? this.#dispatch(open, request);
+    if (refusal === null) this.#count++;
+    else this.refuse(open, refusal.code, refusal.detail);
+  }
+
+  /** The response to a consistent write, or to the resolution of its ticket. */
+  writeAnswer(open: OpenRequest, end: WriteEnd): Answer {
+    const { operation } = open.request;
+    const { options, slices } = this.#turn;
+    const ticket = end.kind === 'undecided' ? this.#ticketOf(open) : '';
+    let answer: Answer;
+    if (operation.kind === 'resolve') answer = withSubject(writeAnswer('resolve', ticket, end), subjectOf(end));
+    // The fingerprint of an idempotency key has already matched the result to the request.
+    else if (open.request.id?.idempotency === undefined && isOfOtherWrite(operation as WriteOperation, end))
+      answer = reusedId;
+    else answer = writeAnswer((operation as WriteOperation).kind, ticket, end);
+    if (answer.kind === 'error' && operation.kind === 'update')
+      return withLimit(answer, operation, { ...options, read: this.#readValue });
+    const at = open.partitions?.[0];
+    return end.kind === 'leaseOrder' && at !== undefined && slices.familyOf(at).length > 1
+      ? withOrder(answer, end)
+      : answer;
+  }
+
+  #dispatch(open: OpenRequest, request: ClientRequest): Refusal | null {
+    const { operation, timeoutMs } = request;
+    const { keyReads, regions, growth, admin, transactions } = this.#parts;
+    const { region, partitionCount } = this.#turn.options;
+    switch (operation.kind) {
+      case 'set':
+      case 'delete':
+      case 'swap':
+      case 'update':
+      case 'txn':
+      case 'purge':
+      case 'leaseGrant':
+      case 'leaseKeepAlive':
+      case 'leaseRevoke':
+        return this.#write(open, operation, request);
+      case 'regions':
+      case 'addRegion':
+      case 'evictRegion':
+        return regions.request(operation, timeoutMs, open.asking());
+      case 'splitPartitions':
+        return growth.request(operation.count, timeoutMs, open.asking());
+      case 'setHistory':
+        return switchHistory({ turn: this.#turn, admin, status: this.#historyStatus }, operation.enabled, {
+          timeoutMs,
+          asking: open.asking(),
+        });
+      case 'transferLeadership':
+      case 'changeMembers':
+        return admin.request(operation, timeoutMs, open.asking());
+      case 'receipt': {
+        const receipt = ownReceipt(operation.receipt, region, partitionCount);
+        if (receipt === null) return { code: 'RECEIPT_UNKNOWN', detail: 'the receipt was not issued by this region' };
+        tellReceipt(this.#serving(open), receipt, { wait: operation.wait, timeoutMs, asking: open.asking() });
+        return null;
+      }
+      case 'resolve': {
+        const ticket = ownTicket(operation.ticket, region, partitionCount);
+        if (ticket === null) return { code: 'TICKET_UNKNOWN', detail: 'the ticket was not issued by this region' };
+        transactions.resolve(ticket.id, this.#serving(open).id, open, timeoutMs);
+        return null;
+      }
+      case 'get':
+      case 'read': {
+        const partition = this.#servingKey(open, operation.key);
+        const answer = keyReads.atOnce(partition, operation);
+        if (answer === null) keyReads.read(partition, operation, { timeoutMs, asking: open.asking() });
+        else open.answer(answer);
+        return null;
+      }
+      default:
+        this.#query(open, operation, request);
+        return null;
+    }
+  }
+
+  #query(open: OpenRequest, operation: ClientRequest['operation'], request: ClientRequest): void {
+    switch (operation.kind) {
+      case 'list':
+        return this.#parts.lists.read({ operation, scope: open.partitions }, request.timeoutMs, open.asking());
+      case 'conflicts':
+        return open.answer(conflictsPage(inScope(this.#parts.partitions, open.partitions), operation));
+      case 'history':
+      case 'range':
+      case 'historyStatus': {
+        const call = { timeoutMs: request.timeoutMs, asking: open.asking() };
+        return this.#parts.historyReads.read(operation, partitionsOf(open, this.#turn), call);
+      }
+      case 'status':
+        return open.answer({ kind: 'status', status: this.#parts.admin.status() });
+      case 'renewLeases': {
+        const [partition, asking] = [this.#serving(open), open.asking()];
+        if (!serveLeaseQuery(partition, request, asking))
+          partition.writes.renewals.renew(operation.leases, request.timeoutMs, asking);
+        return;
+      }
+      default:
+        return this.refuse(open, 'BAD_REQUEST', `${operation.kind} is served only by the node that received it`);
+    }
+  }
+
+  #write(open: OpenRequest, operation: WriteOperation, request: ClientRequest): Refusal | null {
+    const { timeoutMs } = request;
+    if (request.id === undefined)
+      return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
+    if (operation.kind === 'purge' && this.#turn.regionHistory().generation === 0) return historyDisabled;
+    const id = this.#turn.wantsHistory ? withNote(request.id, request) : request.id;
+    const keys = keysOf(operation);
+    const partition = this.#servingKey(open, assertPresent(keys[0], 'a write names a key'));
+    if (operation.kind === 'update' && !partition.links.agreements.has(operation.change.type)) {
+      const detail = `the ${operation.change.type} type is unavailable until every node is known to support it`;
+      return { code: 'UPGRADE_FIRST', detail };
+    }
+    if (isLocalWrite(operation)) {
+      this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, asking: open.asking() });
+      return null;
+    }
+    // Only the log knows whether a retry has already taken effect, so a retry is not rejected here.
+    if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };
+    if (operation.kind === 'txn' && !id.retry) {
+      const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#turn.options.limits);
+      if (tooLarge !== null) return tooLarge;
+    }
+    const command = toCommand(operation, id);
+    if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
+    if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, asker: open }))
+      return null;
+    if (command.kind === 'txn' && id.retry) readAnewIfForgotten(partition, command, { asker: open, timeoutMs });
+    const asker = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
+    partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, asker });
+    return null;
+  }
+
+  #ticketOf(open: OpenRequest): string {
+    if (open.request.operation.kind === 'resolve') return open.request.operation.ticket;
+    const { region, partitionCount } = this.#turn.options;
+    const id = assertPresent(open.request.id, 'a write has an ID');
+    return ticketText({ region, partition: this.#serving(open).id % partitionCount, ...id });
+  }
+
+  #servingKey({ partitions }: OpenRequest, key: string): Partition {
+    return this.#partition(partitions?.[0] ?? this.#turn.slices.partitionOf(key));
+  }
+
+  #serving(open: OpenRequest): Partition {
+    return this.#partition(partitionsOf(open, this.#turn)[0] as PartitionId);
+  }
+
+  #partition(id: PartitionId): Partition {
+    return assertPresent(this.#parts.partitions[id], 'no such partition');
+  }
+}

@@ -1,0 +1,57 @@
+import type { Answer, ClientRequest } from '@skerry/api';
+import type { PartitionId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Places } from '../placement/places.ts';
+import { shownBy } from '../placement/scope.ts';
+
+/**
+ * A transaction that another node carried out may have written to partitions on this node. Its response is held until this node has applied
+ * those writes, so that a later local read here sees them.
+ */
+export class ShownHere {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  readonly #places: Places;
+  #waiting: { readonly partition: PartitionId; readonly isOpen: () => boolean; readonly done: () => void }[] = [];
+
+  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+    this.#places = places;
+  }
+
+  /** Wraps `asking` so that its response is held. */
+  before(request: ClientRequest, asking: Asking): Asking {
+    const { kind } = request.operation;
+    if (kind !== 'txn' && kind !== 'resolve') return asking;
+    return { isOpen: asking.isOpen, answer: (answer) => this.#answer(request, answer, asking) };
+  }
+
+  /** The partition has left this node, so its reads are forwarded from now on. */
+  partitionGone(partition: PartitionId): void {
+    for (const one of this.#waiting) if (one.partition === partition) one.done();
+  }
+
+  #answer(request: ClientRequest, answer: Answer, asking: Asking): void {
+    const shown = answer.kind === 'txn' && answer.outcome === 'applied' ? this.#shownBy(request, answer) : [];
+    const left = new Set(shown.filter((id) => !this.#places.isAway(id)));
+    if (left.size === 0) return asking.answer(answer);
+    this.#waiting = this.#waiting.filter(({ isOpen }) => isOpen());
+    for (const partition of [...left]) {
+      const done = (): void => {
+        if (left.delete(partition) && left.size === 0) asking.answer(answer);
+      };
+      this.#waiting.push({ partition, isOpen: () => asking.isOpen() && left.has(partition), done });
+      this.#partitions[partition]?.linearize({ isOpen: asking.isOpen, serve: done });
+    }
+  }
+
+  /** A ticket names no keys, but its result does. */
+  #shownBy(request: ClientRequest, { results }: Extract<Answer, { kind: 'txn' }>): readonly PartitionId[] {
+    return request.operation.kind === 'txn'
+      ? shownBy(request, [], this.#turn)
+      : results.map(({ key }) => this.#turn.slices.partitionOf(key));
+  }
+}

@@ -1,0 +1,229 @@
+import type { PartitionId } from '@skerry/base';
+import type { After, Answer, Causality } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import type { Places } from '../placement/places.ts';
+import { orderMsMax, slackMs, type RequestForwarder } from '../placement/request-forwarder.ts';
+import { afterOf, isKeyRead, isLocalWrite, shortened, shownBy } from '../placement/scope.ts';
+import type { SubRequest } from '../placement/sub-requests.ts';
+import type { KeyReads } from '../reads/key-reads.ts';
+import { afterFeature } from '../state/features.ts';
+import { isSeenIn } from '../state/regions/seen-in.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { OpenRequest } from './open-request.ts';
+import { partitionsOf, type Route } from './route.ts';
+
+/** A quorum-less write must not depend on other nodes, so it waits only briefly for the timestamps that its session has seen. */
+const localWriteMsMax = 250;
+
+export interface WaitParts {
+  readonly partitions: readonly Partition[];
+  readonly places: Places;
+  readonly forwarder: RequestForwarder;
+  readonly keyReads: KeyReads;
+  /** The next stage. */
+  readonly proceed: (open: OpenRequest, request: SubRequest, route: Route) => void;
+}
+
+interface Waiter {
+  readonly open: OpenRequest;
+  readonly route: Route;
+  /** What the replicas that serve a forwarded request still have to wait for. */
+  readonly delegated: After | Causality | undefined;
+  /** The waiting writes of one client and partition, in order of arrival; null: the request is no write. */
+  readonly queue: Waiter[] | null;
+  isReady: boolean;
+  /** The response of a key read whose wait has used up its deadline. */
+  late: (() => Answer) | null;
+}
+
+export interface Condition {
+  readonly request: SubRequest;
+  readonly after: After;
+  readonly partitions: readonly PartitionId[];
+  /** null: no limit. */
+  readonly limitMs: number | null;
+  readonly isOpen: () => boolean;
+}
+
+/**
+ * The wait stage, which implements I13 for every operation: a request proceeds once its partitions have applied what `after` names, or
+ * is marked `behind` when its time is up. The replica that serves a partition waits for it. The receiving node waits for the other
+ * partitions that the response shows, such as those of a transaction.
+ */
+export class WaitStage {
+  readonly #turn: Turn;
+  readonly #parts: WaitParts;
+  /** A write must not overtake an earlier one of its client that is still waiting. By client and partition. */
+  readonly #queues: Map<string, Waiter[]> = new Map();
+  /** Waits end in the middle of a partition's flush, where no request may start. These proceed in the next one. */
+  #ready: Waiter[] = [];
+
+  constructor(turn: Turn, parts: WaitParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  get isBehind(): boolean {
+    return this.#ready.length > 0;
+  }
+
+  enter(open: OpenRequest, route: Route): void {
+    const { forwarder, proceed } = this.#parts;
+    const request =
+      route === 'forward' ? forwarder.withShown(open.request, partitionsOf(open, this.#turn)) : open.request;
+    if (request.after === undefined && (request.id === undefined || this.#queues.size === 0))
+      proceed(open, request, route);
+    else this.#wait(open, request, route);
+  }
+
+  flush(): void {
+    if (this.#ready.length === 0 && this.#queues.size === 0) return;
+    for (const waiter of this.#ready.splice(0)) if (waiter.queue === null) this.#proceed(waiter);
+    for (const [name, queue] of this.#queues) {
+      const blocked = queue.findIndex(({ open, isReady }) => open.open && !isReady);
+      for (const waiter of queue.splice(0, blocked < 0 ? queue.length : blocked)) this.#proceed(waiter);
+      if (queue.length === 0) this.#queues.delete(name);
+    }
+  }
+
+  /** Calls `done` once, possibly before returning, unless `isOpen` turns false first. */
+  reach({ request, after, partitions, limitMs, isOpen }: Condition, done: (isReached: boolean) => void): void {
+    const { places, forwarder } = this.#parts;
+    const { slices, now } = this.#turn;
+    const missing = new Map<PartitionId, Causality>();
+    let isStarted = false;
+    let isOver = false;
+    let isReached = true;
+    const isWanted = (): boolean => !isOver && isOpen();
+    const settle = (id: PartitionId | null, hasIt: boolean): void => {
+      if (id !== null) missing.delete(id);
+      isReached &&= hasIt;
+      if (!isStarted || missing.size > 0 || !isWanted()) return;
+      isOver = true;
+      done(isReached);
+    };
+    for (const id of partitions) {
+      const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
+      if (marks === undefined || !isSeenIn(marks, slices.of(id), slices.roots)) continue;
+      missing.set(id, marks);
+      const causality = places.isAway(id) ? undefined : this.#parts.partitions[id]?.causality;
+      const wanted = { after: marks, operation: request.operation, isOpen: isWanted, run: () => settle(id, true) };
+      if (causality === undefined)
+        forwarder.waitAt(
+          id,
+          { operation: request.operation, after: { ...after, partitions: [marks], waitMs: limitMs } },
+          { isOpen: isWanted, done: (hasIt) => settle(id, hasIt) },
+        );
+      else if (causality.has(wanted)) missing.delete(id);
+      else if (limitMs === 0 || (after.once === true && causality.wasMissed(marks))) settle(id, false);
+      else causality.wait(wanted);
+    }
+    isStarted = true;
+    settle(null, true);
+    if (isOver || limitMs === null) return;
+    // Another node keeps the time itself, and its response needs a moment to arrive.
+    const graceMs = [...missing.keys()].some((id) => places.isAway(id)) ? slackMs : 0;
+    this.#turn.at(now.monoMs + limitMs + graceMs, () => {
+      if (after.once === true && isWanted())
+        for (const [id, marks] of missing) if (!places.isAway(id)) this.#parts.partitions[id]?.causality.missed(marks);
+      missing.clear();
+      settle(null, false);
+    });
+  }
+
+  #wait(open: OpenRequest, request: SubRequest, route: Route): void {
+    const own = partitionsOf(open, this.#turn);
+    const { operation } = request;
+    const after = afterOf(request, (own[0] ?? 0) % this.#turn.slices.roots);
+    const isDelegated = route !== 'serve' && this.#canDelegate(request);
+    const delegated = isDelegated ? request.after : undefined;
+    const waiter: Waiter = { open, route, delegated, queue: this.#queueOf(open, own), isReady: false, late: null };
+    const isFirst = (waiter.queue?.push(waiter) ?? 1) === 1;
+    if (after === null) waiter.isReady = true;
+    else {
+      const partitions = [...(isDelegated ? [] : own), ...this.#othersOf(open, own)];
+      const limitMs = this.#limitOf(open, after, route);
+      // A watch that starts from now would miss the changes made while it waits.
+      const isFromNow = operation.kind === 'watch' && operation.cursor === null && request.waitOnly !== true;
+      const condition = { request, after, partitions, limitMs: isFromNow ? 0 : limitMs, isOpen: () => open.open };
+      this.reach(condition, (isReached) => this.#end(waiter, isReached));
+      const partition = this.#parts.partitions[own[0] ?? -1];
+      const usesDeadline = limitMs !== null && limitMs === request.timeoutMs && request.waitOnly !== true;
+      if (!waiter.isReady && usesDeadline && route === 'serve' && isKeyRead(operation) && partition !== undefined)
+        waiter.late = this.#parts.keyReads.lateAnswer(partition, operation, () => open.open);
+    }
+    if (waiter.isReady && isFirst) {
+      waiter.queue?.pop();
+      return this.#proceed(waiter);
+    }
+    open.stage = 'wait';
+    if (!isFirst && request.timeoutMs !== null)
+      this.#turn.at(this.#turn.now.monoMs + request.timeoutMs / 2, () => this.#endUpTo(waiter));
+  }
+
+  #end(waiter: Waiter, isReached: boolean): void {
+    if (waiter.isReady) return;
+    waiter.isReady = true;
+    waiter.open.behind = !isReached;
+    if (waiter.open.stage === 'wait') this.#ready.push(waiter);
+  }
+
+  /** A queued write needs the rest of its time, so the writes before it stop waiting. */
+  #endUpTo(last: Waiter): void {
+    const { queue, open } = last;
+    if (queue !== null && open.open)
+      for (const waiter of queue.slice(0, queue.indexOf(last) + 1)) this.#end(waiter, false);
+  }
+
+  #proceed({ open, route, delegated, late }: Waiter): void {
+    if (!open.open) return;
+    if (open.behind && late !== null) return open.answer(late());
+    const { after: _, ...served } = open.request;
+    const request = delegated === undefined ? served : { ...served, after: delegated };
+    this.#parts.proceed(open, shortened(request, this.#turn.now.monoMs - open.sinceMs), route);
+  }
+
+  #queueOf({ request: { id, operation } }: OpenRequest, [partition]: readonly PartitionId[]): Waiter[] | null {
+    // A lease must be renewed in time, and the order of renewals does not matter.
+    if (id === undefined || operation.kind === 'leaseKeepAlive') return null;
+    const name = `${id.client} ${partition}`;
+    const queue = this.#queues.get(name) ?? [];
+    this.#queues.set(name, queue);
+    return queue;
+  }
+
+  /** A watch is served by several nodes in turn. A 0.2 replica waits only before a key read, and only until the deadline. */
+  #canDelegate({ operation, after }: SubRequest): boolean {
+    if (after === undefined || operation.kind === 'watch') return false;
+    return (
+      (isKeyRead(operation) && (!operation.consistent || 'positions' in after)) || this.#turn.regionKnows(afterFeature)
+    );
+  }
+
+  /**
+   * The partitions that the response depends on besides those that serve it. Clients know only the initial partitions, and conclude
+   * from a key read that the node has everything they named, so a key read depends on all descendants of its initial partition.
+   */
+  #othersOf({ request, partitions }: OpenRequest, own: readonly PartitionId[]): readonly PartitionId[] {
+    const { slices } = this.#turn;
+    const [first = 0] = own;
+    const after = partitions === null ? afterOf(request, first % slices.roots) : null;
+    const all = isKeyRead(request.operation) ? slices.familyOf(first) : shownBy(request, own, this.#turn);
+    return after === null ? [] : all.filter((id) => !own.includes(id) && this.#parts.forwarder.mayLack(id, after));
+  }
+
+  #limitOf({ request, partitions }: OpenRequest, { waitMs }: After, route: Route): number | null {
+    const { operation, timeoutMs, waitOnly, id } = request;
+    const isRead = isKeyRead(operation);
+    const limitMs = Math.min(
+      waitMs ?? Infinity,
+      // A key read has a response ready at its deadline. Any other request keeps half of its time for the later stages.
+      (timeoutMs ?? Infinity) / (waitOnly === true || (isRead && route === 'serve') ? 1 : 2),
+      isLocalWrite(operation) ? localWriteMsMax : Infinity,
+      isRead && route !== 'serve' && waitMs === null ? orderMsMax : Infinity,
+      // The forwarding node repeats a write that takes longer, and the repetition would lose its place in the queue.
+      id !== undefined && partitions !== null ? this.#turn.options.timing.forwardRetryMs / 2 : Infinity,
+    );
+    return limitMs === Infinity ? null : Math.floor(limitMs);
+  }
+}

@@ -1,0 +1,126 @@
+import { regionId } from '@skerry/base';
+import type { Operation } from '@skerry/api';
+import { describe, expect, it } from 'vitest';
+import { features, featuresOfEveryNode } from '../../state/features.ts';
+import {
+  answerOf,
+  changesOf,
+  historyQuery,
+  isInStoredHistory,
+  rangeOf,
+  textOf,
+  type Ask,
+} from '../../testing/history.ts';
+import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { setOn } from '../../testing/splits.ts';
+import { set } from '../../testing/world.ts';
+
+function started(options: RegionsOptions = {}): {
+  world: RegionsWorld;
+  at: (region: string) => Ask;
+  converge: () => void;
+} {
+  const world = new RegionsWorld({ nodes: [1, 1, 1], history: true, ...options });
+  world.awaitLeaders();
+  return {
+    world,
+    at: (region) => (operation, how) => world.ask(region, operation, { client: region, ...how }),
+    converge: () => world.until(() => world.isConverged()),
+  };
+}
+
+const linesOf = (ask: Ask): string[] => changesOf(ask, 'k').map((one) => `${textOf(one)} ${one.region} ${one.author}`);
+
+describe.each([false, true])('with a link that has a log: %s', (linkHasLog) => {
+  it('each region lists the values that it committed, with their origin and author, and points to the ledger', () => {
+    const { world, at, converge } = started({ linkHasLog });
+    at('r1')(set('k', 'a'), { author: 'ann' });
+    converge();
+    for (const other of ['r1', 'r2']) world.cut('r3', other);
+    at('r3')(set('k', 'loser', false), { author: 'cy' });
+    world.run(100);
+    at('r2')({ kind: 'delete', key: 'k', consistent: true, message: 'größe' }, { author: 'bob' });
+    world.run(500);
+    world.heal();
+    converge();
+    expect(linesOf(at('r1'))).toEqual(['null r2 bob', 'a r1 ann']);
+    expect(linesOf(at('r3'))).toEqual(['null r2 bob', 'loser r3 cy', 'a r1 ann']);
+    expect(answerOf(at('r1')(historyQuery('k')), 'history')).toMatchObject({
+      conflicts: true,
+      entries: [{ message: 'größe' }, {}],
+    });
+    expect(at('r1')(historyQuery('other'))).toMatchObject({ conflicts: false });
+  });
+});
+
+it('authors and purges pass through a region without history', () => {
+  const { world, at, converge } = started({
+    featuresOf: (region) => (region === 'r2' ? featuresOfEveryNode : features),
+    nodes: [1, 2, 1],
+  });
+  world.cut('r1', 'r3');
+  for (const value of ['secret', 'public']) at('r1')(set('k', value), { author: 'ann' });
+  at('r1')({ kind: 'purge', key: 'k' });
+  converge();
+  expect(at('r2')(historyQuery('k'))).toMatchObject({ code: 'HISTORY_DISABLED' });
+  expect(linesOf(at('r3'))).toEqual(['public r1 ann', 'null r1 ann']);
+});
+
+it('a purge that overtakes the write which replaces the secret still erases it', () => {
+  const { world, at, converge } = started();
+  at('r1')(set('k', 'secret'));
+  converge();
+  const { origin } = world.world('r1').replica('n1').partitionsForTests[0]!.state.header;
+  world.passes = (_from, to, message) => to !== 'r3' || message.kind !== 'entries' || message.origin !== origin;
+  at('r1')(set('k', 'public'));
+  world.run(500);
+  at('r2')({ kind: 'purge', key: 'k' } satisfies Operation);
+  world.run(3_000);
+  expect(changesOf(at('r3'), 'k').map(textOf)).toEqual(['secret']);
+  world.passes = () => true;
+  converge();
+  world.run(500);
+  for (const region of world.regions) {
+    expect(changesOf(at(region), 'k').map(textOf)).toEqual(['public', null]);
+    expect(isInStoredHistory(world.world(region), 'n1', 'secret')).toBe(false);
+  }
+});
+
+it('a state exchange is recorded with the origin of each value', () => {
+  const { world, at, converge } = started({ nodes: [1, 1], limits: { regionLogBytesMax: 256 } });
+  at('r1')(set('k', 'first'));
+  converge();
+  world.cut('r1', 'r2');
+  for (let i = 0; i < 30; i++) at('r1')(set('k', `${i}`), { author: 'ann' });
+  world.run(3_000);
+  world.heal();
+  converge();
+  expect(linesOf(at('r2'))).toEqual(['29 r1 null', 'first r1 null']);
+});
+
+it('a region that was added later names the origin of old values, and does not claim that they were missing before', () => {
+  const { world, at, converge } = started({ nodes: [1, 1], joined: 1 });
+  at('r1')(set('k', 'old'));
+  const timeMs = 1_700_000_000_000 + world.nowMs;
+  at('r1')({ kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2'] });
+  at('r2')({ kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1'] });
+  converge();
+  at('r1')(set('new', 'new'));
+  at('r1')({ kind: 'leaseGrant', lease: 'l', ttlMs: 60_000, key: 'on-lease' });
+  at('r1')(setOn('l', 'on-lease'));
+  converge();
+  expect(linesOf(at('r2'))).toEqual(['old r1 null']);
+  const differences = rangeOf(at('r2'), '', { prefix: true, timeMs, changedOnly: true });
+  expect(differences.map(({ key, arrivedLate = false, leased = false }) => [key, arrivedLate, leased])).toEqual([
+    ['k', true, false],
+    ['new', false, false],
+    ['on-lease', false, true],
+  ]);
+});
+
+it('the first writes of a new cluster keep their authors in every partition', () => {
+  const { at, converge } = started({ partitionCount: 4 });
+  for (const key of ['a', 'b', 'c', 'd']) at('r1')(set(key, key), { author: 'ann' });
+  converge();
+  expect(changesOf(at('r3'), '', { prefix: true }).map(({ author }) => author)).toEqual(['ann', 'ann', 'ann', 'ann']);
+});

@@ -1,0 +1,84 @@
+import { isTombstone, valueStamp } from '@skerry/crdt';
+import type { ReplicaId } from '@skerry/base';
+import { commandId, type CommandId } from '../command-id.ts';
+import { noteFeature, revisionsFeature } from '../features.ts';
+import { restoreGap } from '../history/facts.ts';
+import { scrub } from '../history/scrub.ts';
+import { trim } from '../history/trimming.ts';
+import { valueAt, type Changes, type Writes } from '../machine.ts';
+import { bool, count, replica, text } from '../record.ts';
+
+/** Erases the key's past values, here and in every other region. */
+export interface PurgeCommand {
+  readonly kind: 'purge';
+  readonly id: CommandId;
+  readonly key: string;
+}
+
+/** `bytesMax` and `ageMs` are the leader's settings, so that every replica uses the same. */
+export type HistoryCommand =
+  | {
+      readonly kind: 'historySwitch';
+      readonly generation: number;
+      readonly isEnabled: boolean;
+      readonly bytesMax: number;
+    }
+  /** One step of trimming, and one of scrubbing. */
+  | { readonly kind: 'historyUpkeep'; readonly ageMs: number; readonly bytesMax: number }
+  /** The state, whose region log is `origin`, comes from a backup. */
+  | { readonly kind: 'historyRestored'; readonly origin: ReplicaId };
+
+export const purges: Writes<PurgeCommand> = {
+  purge: {
+    code: 80,
+    fields: { id: commandId, key: text },
+    answer(machine, { key }) {
+      const { values, header } = machine;
+      const current = valueAt(machine, key);
+      const below = current === null ? values.nextStamp() : valueStamp(current);
+      noteFeature(revisionsFeature, header);
+      values.history.purge(key, below);
+      values.own.attach({ kind: 'purge', key, below });
+      return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : below };
+    },
+  },
+};
+
+export const history: Changes<HistoryCommand> = {
+  historySwitch: {
+    code: 81,
+    fields: { generation: count, isEnabled: bool, bytesMax: count },
+    apply({ header, values }, { generation, isEnabled, bytesMax }) {
+      const { facts, log } = values.history;
+      if (generation <= facts.generation) return;
+      noteFeature(revisionsFeature, header);
+      log.flush();
+      // Even if history is on already: a partition that missed a switch has to drop what the others have dropped.
+      if (isEnabled) facts.baseRevision = ++facts.revision;
+      const isComplete = facts.generation === 0 && header.context.isEmpty;
+      Object.assign(facts, { generation, isEnabled, bytesMax, oldestRevision: facts.revision });
+      if (isEnabled) facts.baseMs = log.time.wallMs;
+      facts.oldestMs = isComplete ? 0 : log.time.wallMs;
+    },
+  },
+  historyUpkeep: {
+    code: 82,
+    fields: { ageMs: count, bytesMax: count },
+    apply(machine, { ageMs, bytesMax }) {
+      const { history: own } = machine.values;
+      own.log.flush();
+      own.facts.bytesMax = bytesMax;
+      scrub(machine);
+      trim(own.facts, own.log, { horizonMs: machine.header.clusterMs - ageMs });
+    },
+  },
+  historyRestored: {
+    code: 83,
+    fields: { origin: replica },
+    apply({ header }, { origin }) {
+      if (origin !== header.origin) return;
+      header.history.revision += restoreGap;
+      header.history.compactedRevision = header.history.revision;
+    },
+  },
+};

@@ -1,0 +1,195 @@
+import { ByteReader, ByteWriter, type RegionId, type ReplicaId } from '@skerry/base';
+import { decodeStamp, encodeStamp, stampZero, type Stamp } from '@skerry/crdt';
+import { readList } from '../fields.ts';
+import { count, list, optional, record, region, replica, text, wide } from '../record.ts';
+import type { KeyRevisions } from '../values/key-record.ts';
+import { noteLayout, type Note } from './note.ts';
+
+/** A value that a register had. */
+export interface Version extends KeyRevisions {
+  readonly stamp: Stamp;
+  /** null: purged. */
+  readonly value: Uint8Array | null;
+  /** The value was attached to a lease, in any region. */
+  readonly isLeased: boolean;
+}
+
+/**
+ * One change of a register. It holds the value that it replaced, not the one that it wrote, which is in the next change or in the key's
+ * record. So no value is stored twice, and trimming a change never loses a value that a later change can be rolled back to.
+ */
+export interface LoggedChange {
+  readonly key: string;
+  readonly revision: number;
+  /** Where the write was made; null: a state exchange brought the change. */
+  readonly region: RegionId | null;
+  /** The writer of an exchanged value. The partition may learn its region only when the exchange ends. */
+  readonly writer: ReplicaId | null;
+  readonly note: Note | null;
+  /** The version of the deletion; null: the change wrote a value. */
+  readonly deletedAs: Stamp | null;
+  /** null: the change created the key. */
+  readonly previous: Version | null;
+}
+
+/** The part of a chunk that trimming and searching by time need. */
+export interface ChunkHead {
+  readonly wallMs: number;
+  readonly clusterMs: number;
+  readonly lastRevision: number;
+  /** The changes that have an index record. */
+  readonly indexed: readonly Pick<LoggedChange, 'key' | 'revision'>[];
+}
+
+/** Consecutive changes that one Raft entry made. */
+export interface Chunk extends ChunkHead {
+  readonly changes: readonly LoggedChange[];
+}
+
+/** Every so many writes of a key get an index record, which bounds the walk from there to any older revision. */
+export const indexEvery = 128;
+
+/** Deletions are indexed as well, because the key's record, where its chain of changes begins, may be gone later. */
+function isIndexed({ deletedAs, previous }: LoggedChange): boolean {
+  return deletedAs !== null || (previous !== null && previous.changeCount % indexEvery === 0);
+}
+
+const headLayout = record<ChunkHead>({
+  wallMs: wide,
+  clusterMs: wide,
+  lastRevision: count,
+  indexed: list(record<ChunkHead['indexed'][number]>({ key: text, revision: count })),
+});
+const regionOrNull = optional(region);
+const noteOrNull = optional(noteLayout);
+
+/** `newSource`: the region and note follow. Otherwise they are those of the change before. */
+const flags = { newSource: 1, deleted: 2, hasPrevious: 4, purged: 8, leased: 16, hasWriter: 32 } as const;
+
+/** An upper bound of what a change takes besides its key, value and note. */
+export const changeOverheadBytes = 64;
+
+/** Each change is encoded relative to the one before, because every byte of the history is written to disk several times. */
+export class ChunkWriter {
+  readonly #body = new ByteWriter(32 * 1_024);
+  readonly #indexed: ChunkHead['indexed'][number][] = [];
+  #last: LoggedChange | null = null;
+  #lastStamp: Stamp = stampZero;
+  #count = 0;
+
+  get bytes(): number {
+    return this.#body.length;
+  }
+
+  add(change: LoggedChange): void {
+    const { key, revision, writer, deletedAs, previous } = change;
+    const last = this.#last;
+    const set = flagsOf(change, last);
+    const shared = sharedLength(last?.key ?? '', key);
+    const w = this.#body.u8(set).varint(revision - (last?.revision ?? 0));
+    w.varint(shared).text(key.slice(shared));
+    if ((set & flags.newSource) !== 0) {
+      regionOrNull.write(w, change.region);
+      noteOrNull.write(w, change.note);
+    }
+    if (writer !== null) replica.write(w, writer);
+    if (deletedAs !== null) encodeStamp(w, deletedAs);
+    if (previous !== null) {
+      w.varint(revision - previous.modRevision)
+        .varint(previous.createRevision)
+        .varint(previous.changeCount);
+      writeStampAfter(w, previous.stamp, this.#lastStamp);
+      this.#lastStamp = previous.stamp;
+      if (previous.value !== null) w.bytes(previous.value);
+    }
+    if (isIndexed(change)) this.#indexed.push({ key, revision });
+    this.#last = change;
+    this.#count++;
+  }
+
+  finish({ wallMs, clusterMs }: Pick<ChunkHead, 'wallMs' | 'clusterMs'>): { head: ChunkHead; bytes: Uint8Array } {
+    const head = { wallMs, clusterMs, lastRevision: this.#last?.revision ?? 0, indexed: this.#indexed };
+    const writer = new ByteWriter(this.#body.length + 256);
+    headLayout.write(writer, head);
+    this.#body.finishInto(writer.varint(this.#count), 'raw');
+    return { head, bytes: writer.finish() };
+  }
+}
+
+function flagsOf({ region: from, note, writer, deletedAs, previous }: LoggedChange, last: LoggedChange | null): number {
+  const isSameSource =
+    last !== null && last.region === from && last.note?.author === note?.author && last.note?.message === note?.message;
+  let set = isSameSource ? 0 : flags.newSource;
+  if (writer !== null) set |= flags.hasWriter;
+  if (deletedAs !== null) set |= flags.deleted;
+  if (previous === null) return set;
+  return (
+    set | flags.hasPrevious | (previous.value === null ? flags.purged : 0) | (previous.isLeased ? flags.leased : 0)
+  );
+}
+
+/** The length of the common prefix, which ends before any surrogate so that the rest is well-formed. */
+function sharedLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length) && a.charCodeAt(length) < 0xd800) length++;
+  return length;
+}
+
+/** The difference of the times, with its sign and whether the replica differs in the two lowest bits. */
+function writeStampAfter(w: ByteWriter, stamp: Stamp, last: Stamp): void {
+  const isOther = stamp.replica !== last.replica;
+  w.varint(4 * Math.abs(stamp.wallMs - last.wallMs) + (stamp.wallMs < last.wallMs ? 2 : 0) + (isOther ? 1 : 0));
+  w.varint(stamp.counter);
+  if (isOther) replica.write(w, stamp.replica);
+}
+
+function readStampAfter(r: ByteReader, last: Stamp): Stamp {
+  const first = r.varint();
+  const wallMs = last.wallMs + Math.floor(first / 4) * (first % 4 >= 2 ? -1 : 1);
+  return { wallMs, counter: r.varint(), replica: first % 2 === 1 ? replica.read(r) : last.replica };
+}
+
+export function decodeChunkHead(stored: Uint8Array): ChunkHead {
+  return headLayout.read(new ByteReader(stored));
+}
+
+/** The values are views of a copy of `stored`. */
+export function decodeChunk(stored: Uint8Array): Chunk {
+  const reader = new ByteReader(stored.slice());
+  const head = headLayout.read(reader);
+  let last: LoggedChange | null = null;
+  let lastStamp = stampZero;
+  const changes = readList(reader, (r) => {
+    last = decodeChange(r, last, lastStamp);
+    lastStamp = last.previous?.stamp ?? lastStamp;
+    return last;
+  });
+  return { ...head, changes };
+}
+
+function decodeChange(r: ByteReader, last: LoggedChange | null, lastStamp: Stamp): LoggedChange {
+  const set = r.u8();
+  const revision = (last?.revision ?? 0) + r.varint();
+  const shared = r.varint();
+  const key = (last?.key.slice(0, shared) ?? '') + r.text();
+  const sameSource = (set & flags.newSource) === 0 ? last : null;
+  return {
+    key,
+    revision,
+    region: sameSource === null ? regionOrNull.read(r) : sameSource.region,
+    note: sameSource === null ? noteOrNull.read(r) : sameSource.note,
+    writer: (set & flags.hasWriter) === 0 ? null : replica.read(r),
+    deletedAs: (set & flags.deleted) === 0 ? null : decodeStamp(r),
+    previous:
+      (set & flags.hasPrevious) === 0
+        ? null
+        : {
+            modRevision: revision - r.varint(),
+            createRevision: r.varint(),
+            changeCount: r.varint(),
+            stamp: readStampAfter(r, lastStamp),
+            value: (set & flags.purged) === 0 ? r.bytes() : null,
+            isLeased: (set & flags.leased) !== 0,
+          },
+  };
+}

@@ -1,0 +1,83 @@
+import { bool, count, record, text, type Field } from '../record.ts';
+
+/** The part of the state header that describes a partition's history. */
+export interface HistoryFacts {
+  /** Counts how often history was switched on or off in this region, so that a late command cannot undo a newer one. */
+  generation: number;
+  isEnabled: boolean;
+  /** The latest revision. It never falls, not even while history is off. */
+  revision: number;
+  /** The revision at which history was last enabled. Registers that are older report it as their own. */
+  baseRevision: number;
+  /** The oldest revision that can be read: the log has every change after it. */
+  oldestRevision: number;
+  /** The wall-clock time of `oldestRevision`; 0 if the partition had no data before it. */
+  oldestMs: number;
+  /** The wall-clock time of `baseRevision`; 0 if it is unknown. */
+  baseMs: number;
+  /** The revision at which the region continued after its last restore from a backup; 0: it was never restored. */
+  compactedRevision: number;
+  /** The size of the log and its index, and the leader's limit for it. */
+  bytes: number;
+  bytesMax: number;
+  /** The first revision and the cluster time of the oldest stored chunk, while `bytes` is above 0. */
+  firstStored: number;
+  firstStoredClusterMs: number;
+  /** A scrub is one pass over the log; see `scrub.ts`. One is due while `scrubsDone` is below `scrubsWanted`. */
+  scrubsDone: number;
+  scrubsWanted: number;
+  /** The name of the last chunk that the running scrub has seen ('': none is running), and the last revision that it must see. */
+  scrubbedTo: string;
+  scrubUntil: number;
+}
+
+/** A restore skips this many revisions, because clients may have seen revisions that the backup does not have. */
+export const restoreGap: number = 2 ** 30;
+
+type FirstFacts = Omit<HistoryFacts, 'baseMs'>;
+
+/** The header stores `baseMs` after these fields, depending on its version. */
+export const historyFactsLayout: Field<FirstFacts> = record<FirstFacts>({
+  generation: count,
+  isEnabled: bool,
+  revision: count,
+  baseRevision: count,
+  oldestRevision: count,
+  oldestMs: count,
+  compactedRevision: count,
+  bytes: count,
+  bytesMax: count,
+  firstStored: count,
+  firstStoredClusterMs: count,
+  scrubsDone: count,
+  scrubsWanted: count,
+  scrubbedTo: text,
+  scrubUntil: count,
+});
+
+export function noHistory(): HistoryFacts {
+  return {
+    generation: 0,
+    isEnabled: false,
+    revision: 0,
+    baseRevision: 0,
+    oldestRevision: 0,
+    oldestMs: 0,
+    baseMs: 0,
+    compactedRevision: 0,
+    bytes: 0,
+    bytesMax: 0,
+    firstStored: 0,
+    firstStoredClusterMs: 0,
+    scrubsDone: 0,
+    scrubsWanted: 0,
+    scrubbedTo: '',
+    scrubUntil: 0,
+  };
+}
+
+/** Requests a scrub of the whole log, and returns its number. A running one has already passed some chunks, so it does not count. */
+export function requestScrub(facts: HistoryFacts): number {
+  facts.scrubsWanted = facts.scrubsDone + (facts.scrubbedTo === '' ? 1 : 2);
+  return facts.scrubsWanted;
+}

@@ -1,0 +1,145 @@
+import { equalBytes, type RegionId } from '@skerry/base';
+import { equalStamps, partOf, registerValue, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
+import { leasedBy } from '../leases/lease-mark.ts';
+import type { MachineParts } from '../machine-parts.ts';
+import type { KeyRecord, KeyRevisions } from '../values/key-record.ts';
+import { ChangeLog } from './change-log.ts';
+import type { LoggedChange, Version } from './chunk.ts';
+import type { HistoryFacts } from './facts.ts';
+import type { Note } from './note.ts';
+import { Purges } from './purges.ts';
+import { trim } from './trimming.ts';
+
+type OpenChange = { -readonly [Name in keyof LoggedChange]: LoggedChange[Name] };
+
+/** System keys contain U+0000, which also separates the key from the revision in the index. */
+export function hasHistory(key: string): boolean {
+  return !key.includes('\0');
+}
+
+/** Assigns revisions to the changes of one partition's registers, and appends them to the log. */
+export class History {
+  readonly facts: HistoryFacts;
+  readonly log: ChangeLog;
+  readonly purges: Purges;
+  /** The author and message of the write that is being applied. */
+  note: Note | null = null;
+  /** The changes of the open revision, one per key. Most revisions have only one, which needs no map. */
+  #first: OpenChange | null = null;
+  readonly #others: Map<string, OpenChange> = new Map();
+  readonly #header: MachineParts['header'];
+  #bytesBefore = 0;
+
+  constructor(parts: MachineParts) {
+    this.#header = parts.header;
+    this.facts = parts.header.history;
+    this.log = new ChangeLog(parts);
+    this.purges = new Purges(parts);
+  }
+
+  /** A Raft entry begins. */
+  begin(wallMs: number, clusterMs: number): void {
+    this.log.time = { wallMs, clusterMs };
+    this.#bytesBefore = this.facts.bytes;
+  }
+
+  /** The entry ends. Trimming here keeps the history within its limit however fast writes arrive. */
+  end(): void {
+    const { facts, log } = this;
+    this.endRevision();
+    log.flush();
+    if (facts.bytes > facts.bytesMax) trim(facts, log, { addedBytes: Math.max(0, facts.bytes - this.#bytesBefore) });
+  }
+
+  /** Erases the key's values that have a timestamp below `below`. */
+  purge(key: string, below: Stamp): void {
+    if (this.facts.isEnabled) this.purges.add(key, below);
+  }
+
+  /** The register that a key's record shows, or null. */
+  versionOf(key: string, record: KeyRecord | null): Version | null {
+    const part = record === null ? null : visiblePart(record.value);
+    if (record === null || part?.type !== 'register') return null;
+    const { value } = part;
+    const { revisions } = record;
+    const { baseRevision } = this.facts;
+    const stamp = valueStamp(record.value);
+    // Only the region that wrote the value has its lease; the others recognize a mark in its timestamp.
+    const isLeased =
+      record.lease !== null || (part.dot.replica !== this.#header.origin && leasedBy(key, record.value) !== null);
+    if (revisions === undefined || revisions.modRevision < baseRevision)
+      return { modRevision: baseRevision, createRevision: baseRevision, changeCount: 1, stamp, value, isLeased };
+    const { modRevision, createRevision, changeCount } = revisions;
+    return { modRevision, createRevision, changeCount, stamp, value, isLeased };
+  }
+
+  /** Records that a write from `region` gives the key `value`. Returns the revisions for its new record, if it shows a register. */
+  put(key: string, value: Value, current: KeyRecord | null, region: RegionId | null): KeyRevisions | undefined {
+    if (!this.facts.isEnabled || !hasHistory(key)) return undefined;
+    const before = this.versionOf(key, current);
+    const bytes = registerValue(value);
+    if (bytes === null) {
+      if (before !== null) this.#change(key, before, { region, value }).deletedAs = valueStamp(value);
+      return undefined;
+    }
+    // A merge can rewrite what the register hides, without changing what readers see.
+    if (before?.value != null && equalStamps(before.stamp, valueStamp(value)) && equalBytes(before.value, bytes))
+      return current?.revisions;
+    const change = this.#change(key, before, { region, value });
+    change.deletedAs = null;
+    const { revision, previous } = change;
+    return {
+      modRevision: revision,
+      createRevision: previous?.createRevision ?? revision,
+      changeCount: (previous?.changeCount ?? 0) + 1,
+    };
+  }
+
+  /** Records that the key's record is removed without a tombstone. */
+  remove(key: string, current: KeyRecord, stamp: Stamp): void {
+    const before = this.facts.isEnabled && hasHistory(key) ? this.versionOf(key, current) : null;
+    if (before !== null) this.#change(key, before, { region: null, value: null }).deletedAs = stamp;
+  }
+
+  /** Ends the open revision. It takes a number only if it changed a register. */
+  endRevision(): void {
+    this.note = null;
+    if (this.#first === null) return;
+    this.#append(this.#first);
+    this.#first = null;
+    if (this.#others.size === 0) return;
+    for (const change of this.#others.values()) this.#append(change);
+    this.#others.clear();
+  }
+
+  #append(change: LoggedChange): void {
+    // The key was created and deleted within the revision.
+    if (change.previous === null && change.deletedAs !== null) return;
+    this.log.append(change);
+    this.facts.revision = change.revision;
+  }
+
+  #change(
+    key: string,
+    before: Version | null,
+    { region, value }: { region: RegionId | null; value: Value | null },
+  ): OpenChange {
+    const first = this.#first;
+    const open = first === null || first.key === key ? first : (this.#others.get(key) ?? null);
+    if (open !== null) return open;
+    const previous = this.purges.redact(key, before);
+    const writer = region === null ? (partOf(value, 'register')?.dot.replica ?? null) : null;
+    const change = {
+      key,
+      revision: this.facts.revision + 1,
+      region,
+      writer,
+      note: this.note,
+      deletedAs: null,
+      previous,
+    };
+    if (first === null) this.#first = change;
+    else this.#others.set(key, change);
+    return change;
+  }
+}

@@ -1,0 +1,161 @@
+import { assertPresent, compareText } from '@skerry/base';
+import type { Machine } from '../machine.ts';
+import { userRange } from '../stored.ts';
+import { firstRevisionOf, nameFrom } from './change-log.ts';
+import { decodeChunk, type Chunk, type LoggedChange, type Version } from './chunk.ts';
+import { hasHistory, type History } from './history.ts';
+
+/** A read in steps. It yields between pieces of work, where its caller may let the state machine continue. */
+export type Steps<T> = Generator<void, T, undefined>;
+
+/** A change with the time at which it was committed. */
+export interface TimedChange extends LoggedChange {
+  readonly wallMs: number;
+}
+
+/** A change and the version that it wrote; null: it deleted the key. */
+export interface HistoryEvent {
+  readonly change: TimedChange;
+  readonly version: Version | null;
+}
+
+/** Trimming has removed a change between two steps of a read. The caller starts the read again. */
+export class TrimmedMeanwhile extends Error {
+  override readonly name = 'TrimmedMeanwhile';
+}
+
+const keysPerStep = 128;
+
+/** Reads one partition's history. Every revision passed to it must lie between the oldest one kept and the latest one. */
+export class HistoryReader {
+  readonly #machine: Machine;
+  readonly #history: History;
+  /** Consecutive lookups often need the same chunk. */
+  #last: { readonly name: string; readonly chunk: Chunk } | null = null;
+
+  constructor(machine: Machine) {
+    this.#machine = machine;
+    this.#history = machine.values.history;
+  }
+
+  current(key: string): Version | null {
+    return hasHistory(key) ? this.#history.versionOf(key, this.#machine.values.read(key)) : null;
+  }
+
+  /** The key's version at `revision`, or null if it held no register then. */
+  *versionAt(key: string, revision: number): Steps<Version | null> {
+    const next = yield* this.changeAfter(key, revision);
+    return next === null ? this.current(key) : next.previous;
+  }
+
+  /** The key's first change after `revision`, or null if it has none. */
+  *changeAfter(key: string, revision: number): Steps<TimedChange | null> {
+    this.#require(revision + 1);
+    const current = this.current(key);
+    if (!hasHistory(key) || (current !== null && current.modRevision <= revision)) return null;
+    // Deletions are indexed, so the key was not deleted between `revision` and this change.
+    let at = this.#history.log.indexedAfter(key, revision) ?? current?.modRevision ?? null;
+    while (at !== null) {
+      const change = this.change(key, at);
+      const { previous } = change;
+      if (previous === null || previous.modRevision <= revision) return change;
+      at = previous.modRevision;
+      yield;
+    }
+    return null;
+  }
+
+  /** The key's change in `revision`, which must exist. */
+  change(key: string, revision: number): TimedChange {
+    this.#require(revision);
+    let found: TimedChange | null = null;
+    for (let name = nameFrom(revision + 1); found === null && firstRevisionOf(name) >= revision;) {
+      const before = this.#chunkBefore(name);
+      if (before === null) break;
+      const change = before.chunk.changes.find((one) => one.revision === revision && one.key === key);
+      if (change !== undefined) found = this.#timed(change, before.chunk);
+      name = before.name;
+    }
+    return assertPresent(found, `the history has the change of revision ${revision}`);
+  }
+
+  /** The latest deletion of a key that did not exist at `revision`, or null if none is kept. */
+  deletionBefore(key: string, revision: number): TimedChange | null {
+    const at = hasHistory(key) ? this.#history.log.indexedUpTo(key, revision) : null;
+    return at === null || at <= this.#history.facts.oldestRevision ? null : this.change(key, at);
+  }
+
+  /** Yields the kept changes of keys under `prefix` from `revision` down to the time `sinceMs`, one chunk at a time. */
+  *changesDown(prefix: string, revision: number, sinceMs: number): Generator<readonly TimedChange[], void, undefined> {
+    for (let at = this.#chunkBefore(nameFrom(revision + 1)); at !== null; at = this.#chunkBefore(at.name)) {
+      if (at.chunk.wallMs < sinceMs || at.chunk.lastRevision <= this.#history.facts.oldestRevision) return;
+      const changes = this.#changesIn(at.chunk, prefix).filter((change) => change.revision <= revision);
+      yield changes.reverse();
+    }
+  }
+
+  /** Calls `visit` for each change of a key under `prefix` after `revision`, oldest first, until the latest one. */
+  *replay(prefix: string, revision: number, visit: (event: HistoryEvent) => void): Steps<void> {
+    const { log, facts } = this.#history;
+    let name = log.chunkBefore(nameFrom(revision + 1))?.name.slice(0, 12) ?? nameFrom(facts.firstStored);
+    for (let seen = revision; ; yield) {
+      this.#require(seen + 1);
+      const [next] = log.chunksAfter(name);
+      if (next === undefined) return;
+      const chunk = decodeChunk(next.bytes);
+      for (const change of this.#changesIn(chunk, prefix))
+        if (change.revision > revision) visit({ change, version: yield* this.versionAt(change.key, change.revision) });
+      name = next.name;
+      seen = Math.max(seen, chunk.lastRevision);
+    }
+  }
+
+  /** The latest revision that was committed at or before `timeMs`. */
+  revisionAt(timeMs: number): number {
+    const { facts, log } = this.#history;
+    let [low, high] = [facts.oldestRevision, facts.revision];
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2);
+      if (log.timeOf(middle) <= timeMs) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  /** The next keys under `prefix` that exist or have a kept deletion, in order. Returns none only after the last one. */
+  keysAfter(prefix: string, after: string): string[] {
+    const { keys, store } = this.#machine;
+    const range = { ...userRange(keys, prefix, after), limit: keysPerStep };
+    const stored = Array.from(store.scan(range), ({ key }) => key.slice(keys.userFrom.length));
+    const end = stored.length < keysPerStep ? null : (stored.at(-1) as string);
+    const all = new Set(stored);
+    for (let last = after, count = 0; count < keysPerStep; count++) {
+      const key = this.#history.log.indexedKeyAfter(prefix, last);
+      if (key === null || (end !== null && compareText(key, end) > 0)) break;
+      all.add((last = key));
+    }
+    return [...all].sort(compareText).slice(0, keysPerStep);
+  }
+
+  #changesIn(chunk: Chunk, prefix: string): TimedChange[] {
+    const { oldestRevision } = this.#history.facts;
+    return chunk.changes
+      .filter(({ key, revision }) => key.startsWith(prefix) && revision > oldestRevision && this.#machine.owns(key))
+      .map((change) => this.#timed(change, chunk));
+  }
+
+  #timed(change: LoggedChange, { wallMs }: Chunk): TimedChange {
+    return { ...change, wallMs, previous: this.#history.purges.redact(change.key, change.previous) };
+  }
+
+  #chunkBefore(name: string): { readonly name: string; readonly chunk: Chunk } | null {
+    const stored = this.#history.log.chunkBefore(name);
+    if (stored === null) return null;
+    if (this.#last?.name !== stored.name) this.#last = { name: stored.name, chunk: decodeChunk(stored.bytes) };
+    return this.#last;
+  }
+
+  #require(revision: number): void {
+    if (revision <= this.#history.facts.oldestRevision) throw new TrimmedMeanwhile();
+  }
+}

@@ -1,0 +1,23 @@
+import { ByteReader } from '@skerry/base';
+import { decodeCommand, type Command } from '../command.ts';
+import type { Leased } from './lease-mark.ts';
+
+const all: Leased = { key: null };
+
+export function isSameLeased(a: Leased, b: Leased): boolean {
+  return a === b || (a !== null && b !== null && a.key === b.key);
+}
+
+/** Of an encoded command, without decoding it where that can be avoided. */
+export function leasedIn(command: Uint8Array, kind: Command['kind'] | undefined): Leased {
+  // These end with the name of their lease, or with a zero if there is none.
+  if (kind === 'set' || kind === 'swap') return command.at(-1) === 0 ? null : all;
+  if (kind !== 'txn') return null;
+  const txn = decodeCommand(new ByteReader(command));
+  if (txn.kind !== 'txn') return null;
+  const sets = [...txn.then, ...txn.otherwise].filter((operation) => operation.kind === 'set');
+  const plain = new Set(sets.filter(({ lease }) => lease === undefined).map(({ key }) => key));
+  const leased = sets.find(({ key }) => !plain.has(key));
+  if (leased === undefined) return null;
+  return plain.size === 0 ? all : { key: leased.key };
+}

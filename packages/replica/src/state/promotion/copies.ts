@@ -1,0 +1,145 @@
+import type { Idempotency } from '@skerry/api';
+import { DecodeError } from '@skerry/base';
+import {
+  DotAliases,
+  equalDots,
+  generationOf,
+  type CausalContext,
+  type Dot,
+  type DotAlias,
+  type Operation,
+  type Value,
+} from '@skerry/crdt';
+import type { StateKeys } from '../../store/keys.ts';
+import type { Promotion } from './promotion.ts';
+import type { StagedStore } from '../../store/staged-store.ts';
+import type { WriteRequest } from '@skerry/crdt';
+import { record, count, optional, encoded, decoded, dot as dotField } from '../record.ts';
+import type { Receipts, WriteName } from './receipts.ts';
+import { mayDropRepeated, type FirstAttempt, type IdempotencyRecords } from '../idempotency.ts';
+import type { Sessions } from '../sessions.ts';
+
+interface Pending extends WriteName {
+  readonly write: Promotion;
+  readonly idempotency?: Idempotency | undefined;
+}
+
+/** The same for all pending writes of which only one takes effect. */
+export function nameOf(pending: Pending): string {
+  return deduplicatedBy(pending)?.name ?? `${pending.client}:${pending.sequence}`;
+}
+
+function deduplicatedBy({ idempotency, write }: Pending): Idempotency | null {
+  return idempotency !== undefined && mayDropRepeated(write.op) ? idempotency : null;
+}
+
+const aliasLayout = record<DotAlias>({
+  from: dotField,
+  to: dotField,
+  amount: { write: (w, amount) => w.text(amount.toString()), read: (r) => parseAmount(r.text()) },
+  generations: record<DotAlias['generations']>({ from: count, to: optional(count) }),
+});
+
+/**
+ * Copies of one quorum-less write, which a client retried at a second node: each has a dot of its own, and the first to be
+ * promoted is the write. What was written at the second node observed the other dot; it is told here what to call it, or a
+ * remove would leave the element there that it was answered to have removed (I7, I11).
+ */
+export class Copies {
+  readonly #keys: StateKeys;
+  readonly #store: StagedStore;
+  readonly #sessions: Sessions;
+  readonly #receipts: Receipts;
+  readonly #idempotency: IdempotencyRecords;
+  readonly #aliases: DotAliases = new DotAliases();
+
+  constructor(
+    keys: StateKeys,
+    store: StagedStore,
+    {
+      sessions,
+      receipts,
+      idempotency,
+    }: { readonly sessions: Sessions; readonly receipts: Receipts; readonly idempotency: IdempotencyRecords },
+  ) {
+    this.#keys = keys;
+    this.#store = store;
+    this.#sessions = sessions;
+    this.#receipts = receipts;
+    this.#idempotency = idempotency;
+    for (const { value } of store.scan(keys.range('a'))) this.#aliases.add(decoded(aliasLayout, value));
+  }
+
+  /** `second` is a copy of the write that was promoted as `first`, on which `committed` came about. */
+  add(second: Operation, first: Dot, committed: Value | null): void {
+    const alias = aliasOf(second, first, generationOf(committed, first));
+    this.#aliases.add(alias);
+    this.#store.defer(this.#keys.alias(second.dot.replica, second.dot.sequence), encoded(aliasLayout, alias));
+  }
+
+  /** Its receipt is forgotten. */
+  forget(dot: Dot): void {
+    if (!this.#aliases.has(dot)) return;
+    this.#aliases.delete(dot);
+    this.#store.deferDelete(this.#keys.alias(dot.replica, dot.sequence));
+  }
+
+  rename(op: Operation): Operation {
+    return this.#aliases.rename(op);
+  }
+
+  renameContext<R extends WriteRequest>(request: R): R {
+    if (this.#aliases.isEmpty || !('context' in request) || request.context === null) return request;
+    const context: CausalContext = this.#aliases.renameContext(request.context);
+    return { ...request, context };
+  }
+
+  /** True if a pending write is what its node made of it: no copy of it is settled, nor was one of any other. */
+  isAsWritten(pending: Pending): boolean {
+    return this.#aliases.isEmpty && this.#sessions.fateOf(pending) === null && this.#firstAttempt(pending) === null;
+  }
+
+  #firstAttempt(pending: Pending): FirstAttempt | null {
+    const idempotency = deduplicatedBy(pending);
+    return idempotency === null ? null : this.#idempotency.find(idempotency);
+  }
+
+  /** What the pending writes of one key, in order, come to on `committed`: each write once, whatever copies of it there are. */
+  distinct(held: readonly Pending[], committed: Value | null): readonly Operation[] {
+    if (held.length === 0) return [];
+    const here: Map<string, Operation> = new Map();
+    const aliases = new DotAliases();
+    const ops: Operation[] = [];
+    for (const pending of held) {
+      const { write } = pending;
+      const name = nameOf(pending);
+      const attempt = this.#firstAttempt(pending);
+      const isDone = attempt !== null || this.#sessions.fateOf(pending) !== null;
+      const copy = here.get(name);
+      const first = copy?.dot ?? attempt?.dot ?? (isDone ? (this.#receipts.firstOf(pending)?.dot ?? null) : null);
+      if (first !== null && !equalDots(first, write.op.dot)) {
+        const to = copy === undefined ? generationOf(committed, first) : incrementOf(copy).generation;
+        aliases.add(aliasOf(write.op, first, to));
+      }
+      // What was fenced is not there either.
+      if (first !== null || isDone) continue;
+      here.set(name, write.op);
+      ops.push(write.op);
+    }
+    return ops.map((op) => aliases.rename(this.rename(op)));
+  }
+}
+
+function aliasOf(second: Operation, first: Dot, generation: number | null): DotAlias {
+  const { amount, generation: from } = incrementOf(second);
+  return { from: second.dot, to: first, amount, generations: { from, to: generation } };
+}
+
+function incrementOf({ body }: Operation): { readonly amount: bigint; readonly generation: number } {
+  return body.type === 'counter' && body.action === 'add' ? body : { amount: 0n, generation: 0 };
+}
+
+function parseAmount(text: string): bigint {
+  if (!/^-?\d+$/.test(text)) throw new DecodeError('not an amount');
+  return BigInt(text);
+}

@@ -1,0 +1,30 @@
+import type { Idempotency } from '@skerry/api';
+import type { ByteReader, ByteWriter, ClientId, NodeId } from '@skerry/base';
+import { decodePromote } from '../command.ts';
+import { readNode } from '../fields.ts';
+import type { Promotion } from './promotion.ts';
+
+/** A quorum-less write that this node holds durably and that is not committed, as far as it knows. */
+export interface PendingWrite {
+  readonly write: Promotion;
+  readonly client: ClientId;
+  readonly sequence: number;
+  readonly idempotency?: Idempotency | undefined;
+  /** Name of the node that accepted it. */
+  readonly origin: NodeId;
+  /** The command that promotes it: encoded once, for the disk, the other nodes and the log. */
+  readonly command: Uint8Array;
+}
+
+export function encodePending(writer: ByteWriter, { origin, command }: PendingWrite): void {
+  writer.text(origin).raw(command);
+}
+
+/** Bytes inside the result are views of the input. */
+export function decodePending(reader: ByteReader): PendingWrite {
+  const origin = readNode(reader);
+  const start = reader.offset;
+  const { id, write } = decodePromote(reader);
+  const { client, sequence, idempotency } = id;
+  return { origin, client, sequence, idempotency, write, command: reader.since(start) };
+}

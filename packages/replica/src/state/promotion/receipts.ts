@@ -1,0 +1,254 @@
+import { assert, ByteReader, ByteWriter, DecodeError, replicaId, type ClientId, type ReplicaId } from '@skerry/base';
+import type { Dot, Stamp } from '@skerry/crdt';
+import type { StateKeys } from '../../store/keys.ts';
+import type { ReceiptState } from '@skerry/api';
+import type { StagedStore } from '../../store/staged-store.ts';
+import { client, list, optional, stamp, text, encoded, decoded } from '../record.ts';
+
+/** What became of a quorum-less write. */
+export interface ReceiptRecord {
+  readonly state: Exclude<ReceiptState, 'accepted' | 'unknown'>;
+  /** Stamp of the value that stands at the key because of it or instead of it. */
+  readonly stamp: Stamp | null;
+  readonly reason: string | null;
+}
+
+/** A client's write: its number is the same in all copies. */
+export interface WriteName {
+  readonly client: ClientId;
+  readonly sequence: number;
+}
+
+/** A receipt as it is kept. */
+export interface Settled {
+  readonly dot: Dot;
+  readonly receipt: ReceiptRecord;
+  /** Whose first copy it is; null: it is a second one, or was rejected. */
+  readonly write: WriteName | null;
+}
+
+const stampOrNone = optional(stamp);
+const reasonOrNone = optional(text);
+/** The keys of a page, in its order. They have a record of their own, because 0.2 must be able to read the page. */
+const keysLayout = list(optional(text));
+
+const states = ['promoted', 'merged', 'superseded', 'rejected'] as const;
+
+/** Receipts in one record. */
+export const receiptsPerPage = 256;
+
+/** What may stand on a page, so that few are read to find one receipt: sequences from and to. */
+interface PageIndex {
+  readonly replicas: Map<ReplicaId, Range>;
+  readonly clients: Map<ClientId, Range>;
+}
+
+interface Found {
+  readonly settled: Settled;
+  readonly page: number;
+  readonly position: number;
+}
+
+interface Range {
+  from: number;
+  to: number;
+}
+
+/**
+ * Settled receipts of one partition, numbered in the order of settling so that the oldest can be forgotten, and kept in
+ * pages of {@link receiptsPerPage}.
+ */
+export class Receipts {
+  readonly #keys: StateKeys;
+  readonly #store: StagedStore;
+  /** Shared with the header, which stores it. `first` begins a page. */
+  readonly #numbers: { first: number; next: number };
+  readonly #index: Map<number, PageIndex> = new Map();
+  /** The page that is not full. */
+  #last: Settled[] = [];
+  #lastKeys: (string | null)[];
+  #lastDirty = false;
+
+  constructor(keys: StateKeys, store: StagedStore, numbers: { first: number; next: number }) {
+    this.#keys = keys;
+    this.#store = store;
+    this.#numbers = numbers;
+    const lastPage = pageOf(numbers.next);
+    for (let page = pageOf(numbers.first); page <= lastPage; page++) {
+      const receipts = this.#read(page);
+      for (const one of receipts) this.#note(page, one);
+      if (page === lastPage) this.#last = receipts;
+    }
+    const known = this.#readKeys(lastPage);
+    this.#lastKeys = this.#last.map((_, position) => known[position] ?? null);
+  }
+
+  get count(): number {
+    return this.#numbers.next - this.#numbers.first;
+  }
+
+  settle(settled: Settled, key: string): void {
+    const page = pageOf(this.#numbers.next++);
+    this.#note(page, settled);
+    this.#lastKeys.push(key);
+    this.#last.push(settled);
+    this.#lastDirty = true;
+    if (this.#last.length < receiptsPerPage) return;
+    this.save();
+    this.#last = [];
+    this.#lastKeys = [];
+  }
+
+  /** The key that was written, which access control needs. Null if the receipt is unknown, or version 0.2 settled it. */
+  keyOf(dot: Dot): string | null {
+    const found = this.#searchDot(dot);
+    if (found === null) return null;
+    const keys = found.page === pageOf(this.#numbers.next) ? this.#lastKeys : this.#readKeys(found.page);
+    return keys[found.position] ?? null;
+  }
+
+  find(dot: Dot): ReceiptRecord | null {
+    return this.#searchDot(dot)?.settled.receipt ?? null;
+  }
+
+  /** The copy of the write that was promoted, as long as its receipt is kept. */
+  firstOf({ client, sequence }: WriteName): Settled | null {
+    const found = this.#search(
+      ({ clients }) => isWithin(clients.get(client), sequence),
+      ({ write }) => write !== null && write.sequence === sequence && write.client === client,
+    );
+    return found?.settled ?? null;
+  }
+
+  /** True if a page can be forgotten and `countMax` be kept. */
+  isOver(countMax: number): boolean {
+    return this.count >= countMax + receiptsPerPage;
+  }
+
+  /** Forgets the oldest down to `countMax` or a page more, at most `limit` of them, and tells which. */
+  *trim(countMax: number, limit: number): Generator<Settled, void, undefined> {
+    for (let left = limit; left > 0 && this.isOver(countMax); left -= receiptsPerPage) {
+      const page = pageOf(this.#numbers.first);
+      yield* this.#read(page);
+      this.#index.delete(page);
+      this.#store.deferDelete(this.#keys.receipts(page));
+      this.#store.deferDelete(this.#keys.receiptKeys(page));
+      this.#numbers.first += receiptsPerPage;
+    }
+  }
+
+  /** Writes what changed into the deferred writes; call before they enter a batch. */
+  save(): void {
+    if (!this.#lastDirty) return;
+    this.#lastDirty = false;
+    const page = pageOf(this.#numbers.next - 1);
+    this.#store.defer(this.#keys.receipts(page), encodeReceipts(this.#last));
+    this.#store.defer(this.#keys.receiptKeys(page), encoded(keysLayout, this.#lastKeys, 32 * this.#lastKeys.length));
+  }
+
+  #note(page: number, { dot, write }: Settled): void {
+    let index = this.#index.get(page);
+    if (index === undefined) this.#index.set(page, (index = { replicas: new Map(), clients: new Map() }));
+    widen(index.replicas, dot.replica, dot.sequence);
+    if (write !== null) widen(index.clients, write.client, write.sequence);
+  }
+
+  #searchDot({ replica, sequence }: Dot): Found | null {
+    return this.#search(
+      ({ replicas }) => isWithin(replicas.get(replica), sequence),
+      ({ dot }) => dot.sequence === sequence && dot.replica === replica,
+    );
+  }
+
+  /** The newest first. */
+  #search(mayBeOn: (index: PageIndex) => boolean, isIt: (one: Settled) => boolean): Found | null {
+    const lastPage = pageOf(this.#numbers.next);
+    for (let page = lastPage; page >= pageOf(this.#numbers.first); page--) {
+      const index = this.#index.get(page);
+      if (index === undefined || !mayBeOn(index)) continue;
+      const receipts = page === lastPage ? this.#last : this.#read(page);
+      const position = receipts.findIndex(isIt);
+      if (position >= 0) return { settled: receipts[position] as Settled, page, position };
+    }
+    return null;
+  }
+
+  #read(page: number): Settled[] {
+    const record = this.#store.get(this.#keys.receipts(page));
+    return record === undefined ? [] : decodeReceipts(record);
+  }
+
+  #readKeys(page: number): readonly (string | null)[] {
+    return decoded(keysLayout, this.#store.get(this.#keys.receiptKeys(page))) ?? [];
+  }
+}
+
+/** What recurs (replicas and clients) is written where it comes first; later its number stands there. */
+export function encodeReceipts(receipts: readonly Settled[]): Uint8Array {
+  assert(receipts.length <= receiptsPerPage, 'a page has room for all', { count: receipts.length });
+  const writer = new ByteWriter(48 * receipts.length + 256);
+  const replicas: Map<ReplicaId, number> = new Map();
+  const clients: Map<ClientId, number> = new Map();
+  for (const { dot, receipt, write } of receipts) {
+    const replica = replicas.get(dot.replica);
+    writer.varint(replica ?? replicas.size);
+    if (replica === undefined) {
+      replicas.set(dot.replica, replicas.size);
+      writer.u48(dot.replica);
+    }
+    writer.varint(dot.sequence).u8(states.indexOf(receipt.state));
+    stampOrNone.write(writer, receipt.stamp);
+    reasonOrNone.write(writer, receipt.reason);
+    writer.bool(write !== null);
+    if (write === null) continue;
+    const client = clients.get(write.client);
+    writer.varint(client ?? clients.size);
+    if (client === undefined) {
+      clients.set(write.client, clients.size);
+      writer.text(write.client);
+    }
+    writer.varint(write.sequence);
+  }
+  return writer.finish();
+}
+
+export function decodeReceipts(bytes: Uint8Array): Settled[] {
+  const reader = new ByteReader(bytes);
+  const replicas: ReplicaId[] = [];
+  const clients: ClientId[] = [];
+  const receipts: Settled[] = [];
+  while (reader.remaining > 0) {
+    const replica = recurring(reader, replicas, () => replicaId(reader.u48()));
+    const dot = { replica, sequence: reader.varint() };
+    const state = states[reader.u8()];
+    if (state === undefined) throw new DecodeError('unknown state of a receipt');
+    const receipt = { state, stamp: stampOrNone.read(reader), reason: reasonOrNone.read(reader) };
+    const write = reader.bool()
+      ? { client: recurring(reader, clients, () => client.read(reader)), sequence: reader.varint() }
+      : null;
+    receipts.push({ dot, receipt, write });
+  }
+  return receipts;
+}
+
+function recurring<T>(reader: ByteReader, known: T[], read: () => T): T {
+  const number = reader.varint();
+  if (number > known.length) throw new DecodeError(`number ${number} of ${known.length} names`);
+  if (number === known.length) known.push(read());
+  return known[number] as T;
+}
+
+function pageOf(number: number): number {
+  return Math.floor(number / receiptsPerPage);
+}
+
+function widen<K>(ranges: Map<K, Range>, name: K, sequence: number): void {
+  const range = ranges.get(name);
+  if (range === undefined) ranges.set(name, { from: sequence, to: sequence });
+  else if (sequence > range.to) range.to = sequence;
+  else if (sequence < range.from) range.from = sequence;
+}
+
+function isWithin(range: Range | undefined, sequence: number): boolean {
+  return range !== undefined && sequence >= range.from && sequence <= range.to;
+}

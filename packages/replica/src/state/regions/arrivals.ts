@@ -1,0 +1,260 @@
+import type { ReplicaId } from '@skerry/base';
+import { isTombstone, valueStamp, type Dot } from '@skerry/crdt';
+import { hex } from '../../store/keys.ts';
+import { safeEvictionFeature } from '../features.ts';
+import type { MachineParts } from '../machine-parts.ts';
+import type { Place } from './own-log.ts';
+import { decodeRegionEntry, type RegionEntry } from './region-entry.ts';
+import type { Values } from '../values/values.ts';
+import { isAsNew, type Whole, type Written } from './whole.ts';
+import { ownPartOf } from './own-part.ts';
+
+/** An entry that is kept back. */
+interface Kept extends Place {
+  readonly keys: readonly string[];
+  /** undefined: it only comes behind others. */
+  readonly whole: Whole | undefined;
+}
+
+interface ArrivalsParts extends MachineParts {
+  readonly values: Values;
+  /** The rest of that log's transactions may never come. Without `safeEvictionFeature`, nothing of it is kept back. */
+  readonly isEnded: (origin: ReplicaId) => boolean;
+}
+
+/**
+ * Entries of other regions' logs on their way into the values. Partition 0 has the part of a transaction that came first, partition 1 waits
+ * for its own: so partition 0 keeps back its part, and what comes behind it in the same log with a key in common. Entries of other keys
+ * pass: two transactions may stand in one order in this log and in the other one in the next, and each would wait for the other.
+ */
+export class Arrivals {
+  readonly #parts: ArrivalsParts;
+  /** By log, in its order. */
+  readonly #logs: Map<ReplicaId, Map<number, Kept>> = new Map();
+  /** Numbers of the entries that touch a key, in their order. */
+  readonly #lines: Map<string, number[]> = new Map();
+  readonly #byName: Map<string, Kept> = new Map();
+  readonly #freed: Kept[];
+  #news: Whole[] = [];
+  #settled: { dot: Dot; key: string }[] = [];
+
+  constructor(parts: ArrivalsParts) {
+    this.#parts = parts;
+    const range = parts.keys.range('w');
+    for (const { key, value } of parts.store.scan(range)) {
+      const [origin = '', sequence = ''] = key.slice(range.from.length).split('/');
+      const place = { origin: Number.parseInt(origin, 16) as ReplicaId, sequence: Number.parseInt(sequence, 16) };
+      this.#keep(place, this.#entryOf(place, value.slice()));
+    }
+    const all = [...this.#logs.values()].flatMap((log) => [...log.values()]);
+    this.#freed = all.filter((kept) => kept.whole === undefined && this.#isFirst(kept));
+  }
+
+  /** Some were kept back for keys that have gone to another partition since. */
+  get hasFreed(): boolean {
+    return this.#freed.length > 0;
+  }
+
+  letInFreed(): void {
+    if (this.hasFreed && this.#parts.header.reseeding === null) this.#letIn(this.#freed.splice(0));
+  }
+
+  get isEmpty(): boolean {
+    return this.#logs.size === 0;
+  }
+
+  /** Parts that wait for nothing but the others, since this was asked last. */
+  takeNews(): readonly Whole[] {
+    const news = this.#news;
+    if (news.length > 0) this.#news = [];
+    return news;
+  }
+
+  /** All of them. */
+  first(): readonly Whole[] {
+    return Array.from(this.#byName.values()).flatMap((kept) =>
+      kept.whole !== undefined && this.#isFirst(kept) ? [kept.whole] : [],
+    );
+  }
+
+  /** The log entry of this transaction's part that is kept back, or null. */
+  placeOf(name: string): Place | null {
+    return this.#byName.get(name) ?? null;
+  }
+
+  isKept(name: string): boolean {
+    return this.#byName.has(name);
+  }
+
+  /** Entries of the log up to here took effect. Of those that come later, some did, too. */
+  wholeUpTo(origin: ReplicaId, received: number): number {
+    const next = this.#logs.get(origin)?.keys().next();
+    return next === undefined || next.done === true ? received : Math.min(received, next.value - 1);
+  }
+
+  /** True if an entry of this key is kept back that whoever saw so much of the logs elsewhere may have seen there. */
+  keepsBack(key: string | null, seen: readonly Place[]): boolean {
+    if (this.isEmpty) return false;
+    return seen.some(({ origin, sequence }) => {
+      const kept = key === null ? this.#logs.get(origin)?.keys() : this.#lines.get(lineOf(origin, key));
+      const [first = Number.POSITIVE_INFINITY] = kept ?? [];
+      return first <= sequence;
+    });
+  }
+
+  /** The next entry of a log. */
+  take(at: Place, bytes: Uint8Array, isEnded: boolean): void {
+    const entry = this.#entryOf(at, bytes);
+    const isForced = isEnded && !this.#holdsEnded;
+    if (isForced && !this.isEmpty) this.letInAll(at.origin);
+    const isBehind = (): boolean => entry.effects.some(({ key }) => this.#lines.has(lineOf(at.origin, key)));
+    if (isForced || (entry.whole === undefined && (this.isEmpty || !isBehind())))
+      return this.#apply(at, entry, isEnded);
+    this.#parts.store.defer(this.#key(at), bytes.slice());
+    this.#keep(at, entry);
+  }
+
+  /**
+   * True if this partition has what the transaction wrote of the key, and nothing is to be let in before. Where its entry did not come, as
+   * the values were exchanged or others wrote later, the stamp tells. `isLate`: so does a key that is not there, if it was deleted; before
+   * that time, what was deleted may be on its way here.
+   */
+  has(name: string, written: Written, isLate: boolean): boolean {
+    const kept = this.#byName.get(name);
+    if (kept !== undefined) return this.#isFirst(kept);
+    const { values, header } = this.#parts;
+    const current = values.read(written.key)?.value ?? null;
+    if (isLate && written.deleted && (current === null || isTombstone(current))) return true;
+    return isAsNew(current === null ? header.collected : valueStamp(current), written);
+  }
+
+  /** All of the transaction is here. */
+  letIn(name: string): void {
+    const kept = this.#byName.get(name);
+    if (kept !== undefined) this.#letIn([kept]);
+  }
+
+  letInAll(origin: ReplicaId): void {
+    for (let next = this.#next(origin); next !== undefined; next = this.#next(origin)) this.#letIn([next]);
+  }
+
+  letInEnded(): void {
+    if (this.#holdsEnded) return;
+    for (const origin of [...this.#logs.keys()]) if (this.#parts.isEnded(origin)) this.letInAll(origin);
+  }
+
+  /** What stands in the log up to here came in another way. */
+  drop(origin: ReplicaId, upTo: number): void {
+    const freed = new Set<Kept>();
+    for (let next = this.#next(origin); next !== undefined && next.sequence <= upTo; next = this.#next(origin))
+      for (const one of this.#remove(next)) freed.add(one);
+    this.#letIn([...freed].filter((one) => this.#isDue(one)));
+  }
+
+  /** Moves all that is kept back of a log to the conflict ledger. The dots stay unseen, so anti-entropy can still bring the writes. */
+  discard(origin: ReplicaId): void {
+    const { store, values } = this.#parts;
+    for (let next = this.#next(origin); next !== undefined; next = this.#next(origin)) {
+      const bytes = store.get(this.#key(next));
+      const effects = bytes === undefined ? [] : this.#entryOf(next, bytes.slice()).effects;
+      for (const { key, op } of effects) values.losers.write(op, { key, reason: 'rejected', winnerStamp: op.stamp });
+      this.#remove(next);
+    }
+  }
+
+  clear(): void {
+    for (const log of [...this.#logs.values()]) for (const kept of [...log.values()]) this.#remove(kept);
+    this.#news = [];
+  }
+
+  /** What entries have settled since this was asked last. */
+  takeSettled(): readonly { readonly dot: Dot; readonly key: string }[] {
+    const settled = this.#settled;
+    if (settled.length > 0) this.#settled = [];
+    return settled;
+  }
+
+  get #holdsEnded(): boolean {
+    return this.#parts.header.features.has(safeEvictionFeature);
+  }
+
+  #letIn(due: Kept[]): void {
+    for (let one = due.shift(); one !== undefined; one = due.shift()) {
+      const bytes = this.#parts.store.get(this.#key(one));
+      if (bytes === undefined || this.#logs.get(one.origin)?.get(one.sequence) !== one) continue;
+      const freed = this.#remove(one);
+      this.#apply(one, this.#entryOf(one, bytes.slice()), this.#parts.isEnded(one.origin));
+      due.push(...freed.filter((next) => this.#isDue(next)));
+    }
+  }
+
+  #apply(at: Place, entry: RegionEntry, isEnded: boolean): void {
+    const { header, values } = this.#parts;
+    const region = header.origins.get(at.origin)?.region;
+    if (region === undefined) return;
+    for (const dot of values.applyRemote(entry, at, { region, isEnded })) this.#settled.push(dot);
+  }
+
+  #entryOf(at: Place, bytes: Uint8Array): RegionEntry {
+    const { header, owns } = this.#parts;
+    const entry = decodeRegionEntry(bytes);
+    return header.split.modulus === 0 ? entry : ownPartOf(entry, at, owns);
+  }
+
+  #next(origin: ReplicaId): Kept | undefined {
+    return this.#logs.get(origin)?.values().next().value;
+  }
+
+  #isFirst({ origin, sequence, keys }: Kept): boolean {
+    return keys.every((key) => this.#lines.get(lineOf(origin, key))?.[0] === sequence);
+  }
+
+  /** Nothing keeps it back any more, now that those before it have gone. */
+  #isDue(kept: Kept): boolean {
+    if (!this.#isFirst(kept)) return false;
+    if (kept.whole !== undefined) this.#news.push(kept.whole);
+    return kept.whole === undefined;
+  }
+
+  #keep({ origin, sequence }: Place, { effects, whole }: RegionEntry): void {
+    const kept = { origin, sequence, keys: [...new Set(effects.map(({ key }) => key))], whole };
+    const log = this.#logs.get(origin) ?? new Map<number, Kept>();
+    this.#logs.set(origin, log.set(sequence, kept));
+    for (const key of kept.keys) {
+      const line = this.#lines.get(lineOf(origin, key));
+      if (line === undefined) this.#lines.set(lineOf(origin, key), [sequence]);
+      else line.push(sequence);
+    }
+    if (whole === undefined) return;
+    this.#byName.set(whole.name, kept);
+    if (this.#isFirst(kept)) this.#news.push(whole);
+  }
+
+  /** Answers those that came behind it. */
+  #remove(kept: Kept): readonly Kept[] {
+    const { origin, sequence, keys, whole } = kept;
+    this.#parts.store.deferDelete(this.#key(kept));
+    if (whole !== undefined) this.#byName.delete(whole.name);
+    const log = this.#logs.get(origin);
+    log?.delete(sequence);
+    const freed = new Set<Kept>();
+    for (const key of keys) {
+      const name = lineOf(origin, key);
+      const left = (this.#lines.get(name) ?? []).filter((one) => one !== sequence);
+      const next = log?.get(left[0] ?? -1);
+      if (next !== undefined) freed.add(next);
+      if (left.length === 0) this.#lines.delete(name);
+      else this.#lines.set(name, left);
+    }
+    if (log?.size === 0) this.#logs.delete(origin);
+    return [...freed];
+  }
+
+  #key({ origin, sequence }: Place): string {
+    return `${this.#parts.keys.range('w').from}${hex(origin, 12)}/${hex(sequence, 12)}`;
+  }
+}
+
+function lineOf(origin: ReplicaId, key: string): string {
+  return `${origin}/${key}`;
+}

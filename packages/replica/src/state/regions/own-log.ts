@@ -1,0 +1,120 @@
+import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
+import type { Operation } from '@skerry/crdt';
+import { attachmentDots, type Attachment, type Note } from '../history/note.ts';
+import type { StateHeader } from '../header.ts';
+import type { MachineParts } from '../machine-parts.ts';
+import { EntryListWriter, type Effect, type RegionEntry } from './region-entry.ts';
+import { originOf, originState, type OriginState, type RegionLog } from './region-log.ts';
+import type { Positions } from './region-record.ts';
+import type { Whole } from './whole.ts';
+
+/** Where in which log an effect stands. */
+export interface Place {
+  readonly origin: ReplicaId;
+  readonly sequence: number;
+}
+
+/** This region's own log, while the commands of one batch are applied: what each comes to is one entry. */
+export class OwnLog {
+  readonly #header: StateHeader;
+  readonly #region: RegionId;
+  readonly #partition: PartitionId;
+  readonly #log: RegionLog;
+  /** The entries that the commands of this batch have made, encoded. */
+  readonly #entries: EntryListWriter = new EntryListWriter();
+  #entryCount = 0;
+  /** Of the entry that is being made. */
+  #effects: Effect[] = [];
+  #settled: RegionEntry['settled'][number][] = [];
+  #isEmpty = true;
+  #whole: Whole | undefined;
+
+  constructor(log: RegionLog, { header, region, partition }: MachineParts) {
+    this.#log = log;
+    this.#header = header;
+    this.#region = region;
+    this.#partition = partition;
+  }
+
+  begin(founder: ReplicaId): void {
+    this.#entryCount = 0;
+    if (this.#header.origin === 0) this.rename(founder);
+  }
+
+  /** A new log, as of an empty region. */
+  rename(founder: ReplicaId | string): void {
+    const header = this.#header;
+    header.origin = originOf(this.#region, this.#partition, founder);
+    header.origins.set(header.origin, originState(this.#region));
+    header.replicaRegions.set(header.origin, this.#region);
+  }
+
+  add(key: string, op: Operation): void {
+    this.#isEmpty = false;
+    if (this.#header.regions.size > 0) this.#effects.push({ key, op });
+  }
+
+  settle(dot: Operation['dot']): void {
+    this.#isEmpty = false;
+    if (this.#header.regions.size > 0) this.#settled.push(dot);
+  }
+
+  /** What the command at hand writes is a part of that. It makes an entry in any case: others wait for it. */
+  isPartOf(whole: Whole): void {
+    this.#whole = whole;
+  }
+
+  attach(attachment: Attachment): void {
+    this.#isEmpty = false;
+    if (this.#header.regions.size > 0) this.#settled.push(...attachmentDots(attachment));
+  }
+
+  /** `note`: the command's author and message, which its effects take to other regions. */
+  endCommand(note: Note | null): void {
+    if (note !== null && this.#effects.length > 0) this.attach({ kind: 'note', ...note });
+    const whole = this.#whole;
+    if (this.#isEmpty && whole === undefined) return;
+    if (this.#header.regions.size > 0) this.#entries.add({ effects: this.#effects, settled: this.#settled, whole });
+    this.#entryCount++;
+    this.#whole = undefined;
+    this.#isEmpty = true;
+    if (this.#effects.length > 0) this.#effects = [];
+    if (this.#settled.length > 0) this.#settled = [];
+  }
+
+  end(): void {
+    const own = this.#own();
+    // Written before this region knew of another one: those may stand in one batch with what is written after.
+    const unlogged = this.#entryCount - this.#entries.count;
+    if (unlogged > 0) {
+      own.applied += unlogged;
+      own.first = own.applied + 1;
+    }
+    if (this.#entries.count === 0) return;
+    const { count, record } = this.#entries.take();
+    this.#log.append(this.#header.origin, own, { count, record });
+    own.applied += count;
+  }
+
+  /** Of the entry that the command at hand makes. */
+  place(): Place {
+    return { origin: this.#header.origin, sequence: this.#own().applied + this.#entryCount + 1 };
+  }
+
+  /** All that is applied here, what the commands of this batch wrote included. */
+  positions(): Positions {
+    const { origins, origin } = this.#header;
+    const positions = new Map(Array.from(origins, ([one, { applied }]) => [one, applied] as const));
+    return positions.set(origin, this.place().sequence - 1);
+  }
+
+  #own(): OriginState {
+    const { origin, origins } = this.#header;
+    let own = origins.get(origin);
+    if (own === undefined) {
+      own = originState(this.#region);
+      origins.set(origin, own);
+    }
+    return own;
+  }
+}

@@ -1,0 +1,79 @@
+import { nodeId, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
+import type { MemberTraits } from '../cluster/placement.ts';
+import { bool, count, list, optional, record, region, replica, type Field } from '../record.ts';
+
+/** A voting region. */
+export interface Voter {
+  readonly region: RegionId;
+  /** Identifies the region's disks. A rebuilt or restored region has another one, so it cannot stand in for data that it lost. */
+  readonly incarnation: ReplicaId;
+  /** The version that admitted this incarnation. It is 0 for a founder, which has nothing to catch up with. */
+  readonly since: number;
+  /** This incarnation replaced another one, whose lock votes it has forgotten. */
+  readonly isRebuilt: boolean;
+}
+
+export interface VoterSet {
+  /** 0 means that no set has been agreed. `voters` is then a proposal for the first one. */
+  readonly version: number;
+  /** Sorted by region. */
+  readonly voters: readonly Voter[];
+}
+
+/** A proposal for the next version. */
+export interface VoterProposal {
+  readonly ballot: number;
+  readonly voters: readonly Voter[];
+}
+
+/** One region's part in the agreement on the voters. A region commits the record before it sends it to the others. */
+export interface VoterRecord {
+  /** The log of partition 0 when the record was written. Under another log, only `set` is still valid. */
+  readonly origin: ReplicaId;
+  readonly incarnation: ReplicaId;
+  /** The newest set that this region knows to be chosen. */
+  readonly set: VoterSet;
+  /** The last version under which this region caught up with a majority. */
+  readonly caughtUp: number;
+  /** The last version under which the longest lock TTL has passed since this region caught up. */
+  readonly aged: number;
+  /** The Paxos acceptor state for the version after `set`. */
+  readonly promised: number;
+  readonly accepted: VoterProposal | null;
+}
+
+export const noVoterRecord: VoterRecord = {
+  origin: replicaId(0),
+  incarnation: replicaId(0),
+  set: { version: 0, voters: [] },
+  caughtUp: 0,
+  aged: 0,
+  promised: 0,
+  accepted: null,
+};
+
+const voters = list(record<Voter>({ region, incarnation: replica, since: count, isRebuilt: bool }));
+
+export const voterRecordLayout: Field<VoterRecord> = record<VoterRecord>({
+  origin: replica,
+  incarnation: replica,
+  set: record<VoterSet>({ version: count, voters }),
+  caughtUp: count,
+  aged: count,
+  promised: count,
+  accepted: optional(record<VoterProposal>({ ballot: count, voters })),
+});
+
+/*
+ * Every cluster of several regions writes the record by itself, so a command of its own would rule out a downgrade. Partition 0 stores it
+ * as the zone of a reserved member name instead: 0.2 applies that command to the same state, and reads traits only for real members.
+ */
+export const voterRecordSlot: MemberTraits['node'] = nodeId('skerry.voting-regions');
+
+export function voterRecordTraits(stored: VoterRecord): MemberTraits {
+  return { node: voterRecordSlot, zone: JSON.stringify(stored), weight: 0, copies: 0 };
+}
+
+export function voterRecordOf(traits: MemberTraits | null): VoterRecord {
+  return traits === null ? noVoterRecord : (JSON.parse(traits.zone) as VoterRecord);
+}

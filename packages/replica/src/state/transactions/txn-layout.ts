@@ -1,0 +1,47 @@
+import { DecodeError } from '@skerry/base';
+import type { Compare, TxnOperation } from '@skerry/api';
+import { stampFromText } from '@skerry/crdt';
+import { absentable, bool, bytes, oneOf, optional, text, union, type Alternatives, type Field } from '../record.ts';
+import { writtenFields, type Written } from '../regions/whole.ts';
+
+const version: Field<string> = {
+  write: (w, value) => w.text(value),
+  read(r) {
+    const value = r.text();
+    if (!isVersion(value)) throw new DecodeError('not a version');
+    return value;
+  },
+};
+
+export const compareLayout: Field<Compare> = union<Compare>('comparison', {
+  value: [0, { key: text, equals: optional(bytes) }],
+  version: [1, { key: text, relation: oneOf('relation', ['<', '=', '>']), version: optional(version) }],
+});
+
+const operations: Alternatives<TxnOperation> = {
+  get: [0, { key: text }],
+  set: [1, { key: text, value: bytes, lease: absentable(text) }],
+  delete: [2, { key: text }],
+};
+
+export const operationLayout: Field<TxnOperation> = union<TxnOperation>('operation', operations);
+
+/** Shows what the transaction `name` of another region wrote of a key. Only regions themselves say this, and only if all of it is here. */
+export interface LetIn extends Written {
+  readonly kind: 'letIn';
+  readonly name: string;
+  /** See `Arrivals.has`. */
+  readonly isLate: boolean;
+}
+
+export type SpanningOperation = TxnOperation | LetIn;
+
+export const spanningOperationLayout: Field<SpanningOperation> = union<SpanningOperation>('operation', {
+  ...operations,
+  letIn: [3, { ...writtenFields, name: text, isLate: bool }],
+});
+
+/** True for a version as answers carry it. */
+export function isVersion(candidate: string): boolean {
+  return stampFromText(candidate) !== null;
+}

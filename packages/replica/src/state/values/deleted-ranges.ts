@@ -1,0 +1,117 @@
+import { compareText } from '@skerry/base';
+import { isTombstone, type Value } from '@skerry/crdt';
+import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
+import { decodeKeyRecord } from './key-record.ts';
+
+/** Fewer tombstones in a row are cheaper to read than to skip. */
+const tombstonesMin = 32;
+/** Beyond this, the range that was used least recently is forgotten. */
+const rangesMax = 1_024;
+
+/** Every record with from <= storage key < to is a tombstone. */
+interface Range {
+  readonly from: string;
+  readonly to: string;
+  readonly usedAt: number;
+}
+
+/** A key's record that is decoded only if the reader has time for it. */
+export interface ScannedRecord extends StorageRecord {
+  readonly decode: () => Value;
+}
+
+/**
+ * Ranges of keys in which scans found only tombstones, so that later scans skip them. Tombstones lie among the live keys for an
+ * hour or more, and every listing of a queue or an emptied prefix would read them all. This is a cache in one node's memory, and no
+ * part of the replicated state.
+ */
+export class DeletedRanges {
+  /** In key order, and disjoint. */
+  readonly #ranges: Range[] = [];
+  #uses = 0;
+
+  /** Must be called for every record that is stored. */
+  written(key: string, value: Value): void {
+    const at = this.#firstEndingAfter(key);
+    const range = this.#ranges[at];
+    if (range === undefined || compareText(key, range.from) < 0 || isTombstone(value)) return;
+    const sides = [
+      { ...range, to: key },
+      { ...range, from: `${key}\0` },
+    ].filter(({ from, to }) => from !== to);
+    this.#replace(at, 1, sides);
+  }
+
+  /**
+   * The records that `read` finds in a range, without the tombstones that earlier scans decoded. Nothing may be written until the
+   * iteration has ended.
+   */
+  *scan(
+    { from, to }: Pick<StorageRange, 'from' | 'to'>,
+    read: (range: StorageRange) => Iterable<StorageRecord>,
+  ): Generator<ScannedRecord, void, undefined> {
+    // There are only tombstones from `start` to below `position`.
+    let start = from;
+    let position = from;
+    let count = 0;
+    try {
+      while (compareText(position, to) < 0) {
+        const known = this.#ranges[this.#firstEndingAfter(position)];
+        const isInReach = known !== undefined && compareText(known.from, to) < 0;
+        const end = isInReach ? known.from : to;
+        for (const { key, value } of compareText(position, end) < 0 ? read({ from: position, to: end }) : []) {
+          const seen = { isDeleted: false };
+          const decode = (): Value => {
+            const decoded = decodeKeyRecord(value).value;
+            seen.isDeleted = isTombstone(decoded);
+            return decoded;
+          };
+          yield { key, value, decode };
+          position = `${key}\0`;
+          if (seen.isDeleted) count++;
+          else {
+            if (count >= tombstonesMin) this.#add(start, key);
+            start = position;
+            count = 0;
+          }
+        }
+        position = isInReach ? known.to : to;
+        if (isInReach) count += tombstonesMin;
+      }
+    } finally {
+      if (count >= tombstonesMin) this.#add(start, position);
+    }
+  }
+
+  /** Merges the range with those that it touches. */
+  #add(from: string, to: string): void {
+    let first = this.#firstEndingAfter(from);
+    if (this.#ranges[first - 1]?.to === from) first--;
+    const merged = { from, to, usedAt: ++this.#uses };
+    let end = first;
+    for (let next = this.#ranges[end]; next !== undefined; next = this.#ranges[++end]) {
+      if (compareText(next.from, to) > 0) break;
+      if (compareText(next.from, merged.from) < 0) merged.from = next.from;
+      if (compareText(next.to, merged.to) > 0) merged.to = next.to;
+    }
+    this.#replace(first, end - first, [merged]);
+  }
+
+  #replace(at: number, count: number, ranges: readonly Range[]): void {
+    this.#ranges.splice(at, count, ...ranges);
+    if (this.#ranges.length <= rangesMax) return;
+    const oldest = this.#ranges.reduce((a, b) => (b.usedAt < a.usedAt ? b : a));
+    this.#ranges.splice(this.#ranges.indexOf(oldest), 1);
+  }
+
+  #firstEndingAfter(key: string): number {
+    let low = 0;
+    let high = this.#ranges.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareText((this.#ranges[middle] as Range).to, key) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

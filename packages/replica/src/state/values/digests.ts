@@ -1,0 +1,117 @@
+import { ByteReader, ByteWriter, hashText, Slab } from '@skerry/base';
+import { addDigest, type Digest, type Value } from '@skerry/crdt';
+import type { StateKeys } from '../../store/keys.ts';
+import type { StagedStore } from '../../store/staged-store.ts';
+
+export const bucketCount = 4_096;
+/** Few buckets to a page: where little was written, little is saved. */
+const pageCount = 256;
+const pageBuckets = bucketCount / pageCount;
+/** Of pages on their way to the disk. */
+const slab = new Slab();
+
+/** The bucket of a key. Partitions take the hash modulo their count; these are its high bits. */
+export function bucketOf(key: string): number {
+  return (Math.imul(hashText(key), 0x9e37_79b1) >>> 20) % bucketCount;
+}
+
+/**
+ * Sums of the digests of all values by bucket of keys, kept along with the state: equal contents have equal sums, in
+ * whatever order they came about. Two levels: the sum of all, and the buckets (docs/internals/replication.md).
+ */
+export class Digests {
+  readonly #keys: StateKeys;
+  readonly #store: StagedStore;
+  /** High and low halves, bucket by bucket. */
+  readonly #sums: Uint32Array = new Uint32Array(bucketCount * 2);
+  readonly #dirty: Set<number> = new Set();
+  /** Of the pages in storage: under load most are saved each time. */
+  readonly #names: string[] = [];
+  /** How the digest of one key changes: the high and the low half. */
+  readonly #change: Uint32Array = new Uint32Array(2);
+  readonly #add = addDigest(this.#change, 1);
+  readonly #subtract = addDigest(this.#change, -1);
+  #rootHigh = 0;
+  #rootLow = 0;
+
+  constructor(keys: StateKeys, store: StagedStore) {
+    this.#keys = keys;
+    this.#store = store;
+    for (let page = 0; page < pageCount; page++) {
+      const record = store.get(keys.digestPage(page));
+      if (record === undefined) continue;
+      const reader = new ByteReader(record);
+      for (let i = 0; i < pageBuckets * 2; i++) this.#sums[page * pageBuckets * 2 + i] = reader.u32();
+    }
+    for (let bucket = 0; bucket < bucketCount; bucket++) {
+      this.#rootHigh = (this.#rootHigh + (this.#sums[bucket * 2] as number)) >>> 0;
+      this.#rootLow = (this.#rootLow + (this.#sums[bucket * 2 + 1] as number)) >>> 0;
+    }
+  }
+
+  get root(): Digest {
+    return { high: this.#rootHigh, low: this.#rootLow };
+  }
+
+  replace(key: string, before: Value | null, after: Value | null): void {
+    this.#change[0] = this.#change[1] = 0;
+    if (before !== null) this.#subtract(key, before);
+    if (after !== null) this.#add(key, after);
+    const high = this.#change[0];
+    const low = this.#change[1];
+    if (high === 0 && low === 0) return;
+    const bucket = bucketOf(key);
+    // Stores modulo 2^32.
+    this.#sums[bucket * 2] = (this.#sums[bucket * 2] as number) + high;
+    this.#sums[bucket * 2 + 1] = (this.#sums[bucket * 2 + 1] as number) + low;
+    this.#rootHigh = (this.#rootHigh + high) >>> 0;
+    this.#rootLow = (this.#rootLow + low) >>> 0;
+    this.#dirty.add(Math.floor(bucket / pageBuckets));
+  }
+
+  /** The values that `part` sums up have gone. */
+  subtract(part: Digests): void {
+    part.#sums.forEach((half, at) => {
+      if (half === 0) return;
+      this.#sums[at] = (this.#sums[at] as number) - half;
+      this.#dirty.add(Math.floor(at / 2 / pageBuckets));
+    });
+    this.#rootHigh = (this.#rootHigh - part.#rootHigh) >>> 0;
+    this.#rootLow = (this.#rootLow - part.#rootLow) >>> 0;
+  }
+
+  /** All sums, as {@link differing} takes them. */
+  encode(): Uint8Array {
+    const writer = new ByteWriter(bucketCount * 8);
+    for (const half of this.#sums) writer.u32(half);
+    return writer.finish();
+  }
+
+  /** Buckets whose sums differ from those in `other`; null: not an encoding of sums. */
+  differing(other: Uint8Array): number[] | null {
+    if (other.length !== bucketCount * 8) return null;
+    const reader = new ByteReader(other);
+    const buckets: number[] = [];
+    for (let bucket = 0; bucket < bucketCount; bucket++) {
+      const high = reader.u32();
+      const low = reader.u32();
+      if (high !== this.#sums[bucket * 2] || low !== this.#sums[bucket * 2 + 1]) buckets.push(bucket);
+    }
+    return buckets;
+  }
+
+  /** `isNew`: nothing is stored yet, so a page without sums need not be. */
+  save({ isNew }: { readonly isNew: boolean } = { isNew: false }): void {
+    for (const page of this.#dirty) {
+      if (
+        isNew &&
+        this.#sums.subarray(page * pageBuckets * 2, (page + 1) * pageBuckets * 2).every((half) => half === 0)
+      )
+        continue;
+      const writer = new ByteWriter(pageBuckets * 8, slab);
+      for (let i = 0; i < pageBuckets * 2; i++) writer.u32((this.#sums[page * pageBuckets * 2 + i] as number) | 0);
+      this.#store.defer((this.#names[page] ??= this.#keys.digestPage(page)), writer.finish());
+    }
+    this.#dirty.clear();
+  }
+}

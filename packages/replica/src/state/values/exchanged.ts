@@ -1,0 +1,100 @@
+import { replicaId, type RegionId } from '@skerry/base';
+import {
+  compareStamps,
+  isTombstone,
+  joinValues,
+  mergeValues,
+  partOf,
+  stampAfter,
+  stampMax,
+  valueStamp,
+  withoutSeen,
+  type Joined,
+} from '@skerry/crdt';
+import type { KeyRecord } from './key-record.ts';
+import type { Machine } from '../machine.ts';
+import { decoded, keyValue } from '../record.ts';
+import type { JoinedValues, MergedValues } from '../regions/region-changes.ts';
+import type { Positions } from '../regions/region-record.ts';
+import { sameParts, sameRegister } from './same.ts';
+import { laterPositions } from './tombstones.ts';
+
+/* Values that come with the state of another region. */
+
+type State = Pick<Machine, 'header' | 'values' | 'regions' | 'owns'>;
+
+/** Either side may have forgotten deletes that the other one never heard of. */
+export function join(machine: State, given: JoinedValues): void {
+  const { header, values, owns } = machine;
+  const seenHere = header.takenAway.seenWith(header.context);
+  const seenThere = given.takenAway.seenWith(given.context);
+  for (const { key, value: bytes } of given.values) {
+    if (!owns(key)) continue;
+    const current = values.read(key);
+    const joined = joinValues(
+      { value: current?.value ?? null, seen: seenHere(key), collected: header.collected },
+      { value: bytes === null ? null : decoded(keyValue, bytes), seen: seenThere(key), collected: given.collected },
+    );
+    const register = partOf(current?.value ?? null, 'register');
+    const next = partOf(joined.state, 'register');
+    if (register !== null && (next === null || compareStamps(next.stamp, register.stamp) < 0)) {
+      // Nothing later takes its place, and the exchange may break off before the other region's names are taken on.
+      header.collected = stampMax(header.collected, register.stamp);
+      // Written under a log that this region has left: it may have been put back, and the other one has another write of that name.
+      const { replica } = register.dot;
+      if (replica !== header.origin && header.origins.get(replica)?.region === machine.regions.own) {
+        const loss = {
+          reason: 'laterStamp',
+          loser: register,
+          stamp: register.stamp,
+          winnerStamp: given.collected,
+        } as const;
+        values.losers.record([loss], {
+          key,
+          value: { parts: [{ ...register, value: null }] },
+          region: given.region,
+          own: false,
+        });
+      }
+    }
+    take(machine, { key, current, joined }, given);
+  }
+}
+
+/** Each side has applied every delete that the other one has forgotten. */
+export function merge(machine: State, given: MergedValues): void {
+  const { header, values, owns } = machine;
+  for (const { key, value: bytes } of given.values) {
+    if (!owns(key)) continue;
+    const current = values.read(key);
+    const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
+    // A region that is restored may have deleted what nobody else hears of: it takes that anew, or they would stay apart.
+    const incoming =
+      header.reseeding === null ? withoutSeen(decoded(keyValue, bytes), known) : decoded(keyValue, bytes);
+    const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
+    take(machine, { key, current, joined }, given);
+  }
+}
+
+function take(
+  { header, values }: State,
+  { key, current, joined: { state, discarded } }: { key: string; current: KeyRecord | null; joined: Joined },
+  { region, positions }: { readonly region: RegionId; readonly positions: Positions },
+): void {
+  if (state === null) {
+    // The stamp of its delete is forgotten: the lowest that it can have had.
+    if (current !== null) values.remove(key, current, stampAfter(valueStamp(current.value), 0, replicaId(0)));
+    return;
+  }
+  values.losers.record(discarded, { key, value: state, region, own: false });
+  if (current !== null && sameParts(current.value, state)) return;
+  const lease = sameRegister(current?.value ?? null, state) ? (current?.lease ?? null) : null;
+  values.put(key, { value: state, lease, given: null }, current);
+  if (!isTombstone(state)) return values.react(key, state);
+  // What was taken away here before is in it, too.
+  values.tombstones.addExchanged(key, state, {
+    positions: laterPositions(positions, values.own.positions()),
+    number: ++header.exchangedTombstones,
+    clusterMs: header.clusterMs,
+  });
+}

@@ -1,0 +1,79 @@
+import { ByteReader, type RegionId } from '@skerry/base';
+import { partView, stampToText, type Stamp, type Value } from '@skerry/crdt';
+import type { ConflictEntry } from '@skerry/api';
+import { record, wide, text, stamp, optional, region, keyValue, encoded, decoded } from '../record.ts';
+
+/** A merge that discarded something (docs/concepts.md): what lost, to what, and when. */
+export interface ConflictRecord {
+  readonly key: string;
+  readonly reason: ConflictEntry['reason'];
+  /** One part, the loser. */
+  readonly loser: Value;
+  readonly loserStamp: Stamp;
+  readonly loserRegion: RegionId | null;
+  /** One part, what stands instead; null: nothing does, or a document, which is not kept twice. */
+  readonly winner: Value | null;
+  readonly winnerStamp: Stamp;
+  readonly winnerRegion: RegionId | null;
+  /** The leader's wall clock, for people. */
+  readonly timeMs: number;
+  /** Cluster time, by which the record ages: a wall clock that was wrong must not empty the ledger. */
+  readonly clusterMs: number;
+}
+
+const reasons = [
+  'superseded',
+  'overwrote',
+  'rejected',
+  'otherType',
+  'siblingLimit',
+  'documentDeleted',
+] as const satisfies readonly ConflictEntry['reason'][];
+
+const layout = record<ConflictRecord>({
+  timeMs: wide,
+  clusterMs: wide,
+  // A later version may have added a reason.
+  reason: { write: (w, reason) => w.u8(reasons.indexOf(reason)), read: (r) => reasons[r.u8()] ?? 'rejected' },
+  key: text,
+  loserStamp: stamp,
+  winnerStamp: stamp,
+  loserRegion: optional(region),
+  winnerRegion: optional(region),
+  loser: keyValue,
+  winner: optional(keyValue),
+});
+
+export function encodeConflict(conflict: ConflictRecord): Uint8Array {
+  return encoded(layout, conflict, 192);
+}
+
+export function decodeConflict(bytes: Uint8Array): ConflictRecord {
+  return decoded(layout, bytes);
+}
+
+/** The key of an encoded record, without decoding its values. */
+export function conflictKey(bytes: Uint8Array): string {
+  // The two times and the reason precede it.
+  return new ByteReader(bytes).skip(13).text();
+}
+
+/** `number` is the record's in its partition. */
+export function conflictEntry(conflict: ConflictRecord, partition: number, number: number): ConflictEntry {
+  const view = (value: Value | null): ConflictEntry['loser'] => {
+    const part = value?.parts[0];
+    return part === undefined ? null : partView(part);
+  };
+  return {
+    id: `${partition}:${number}`,
+    key: conflict.key,
+    reason: conflict.reason,
+    loser: view(conflict.loser),
+    loserVersion: stampToText(conflict.loserStamp),
+    loserRegion: conflict.loserRegion,
+    winner: view(conflict.winner),
+    winnerVersion: stampToText(conflict.winnerStamp),
+    winnerRegion: conflict.winnerRegion,
+    timeMs: conflict.timeMs,
+  };
+}

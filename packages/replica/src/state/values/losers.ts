@@ -1,0 +1,119 @@
+import type { RegionId } from '@skerry/base';
+import {
+  equalDots,
+  operationDelta,
+  visiblePart,
+  type Discarded,
+  type Operation,
+  type Stamp,
+  type Value,
+} from '@skerry/crdt';
+import type { ConflictReason } from '@skerry/api';
+import type { MachineParts } from '../machine-parts.ts';
+import { encodeConflict, type ConflictRecord } from './ledger.ts';
+
+/** A conflict for the metrics: the ledger has the rest. */
+export interface ConflictCount {
+  readonly reason: ConflictReason;
+  readonly loserRegion: RegionId | null;
+  readonly winnerRegion: RegionId | null;
+}
+
+/** Writes the conflict ledger of one partition: whatever loses is kept there (I12). */
+export class Losers {
+  readonly #parts: MachineParts;
+  #wallMs = 0;
+  /** Collected while one batch is applied. */
+  #counts: ConflictCount[] = [];
+
+  constructor(parts: MachineParts) {
+    this.#parts = parts;
+  }
+
+  /** `wallMs`: the time of the batch. */
+  begin(wallMs: number): void {
+    this.#wallMs = wallMs;
+    this.#counts = [];
+  }
+
+  get counts(): readonly ConflictCount[] {
+    return this.#counts;
+  }
+
+  /** What a merge took from sight. `own`: `op` came in; else a state did. */
+  record(
+    discarded: readonly Discarded[],
+    { key, value, region, own, op }: { key: string; value: Value; region: RegionId; own: boolean; op?: Operation },
+  ): void {
+    for (const { reason, loser, stamp, winnerStamp } of discarded) {
+      const shown = visiblePart(value);
+      const isIncoming = own && op !== undefined && isOwn(loser, op);
+      const regions = this.#regionsOf(
+        loser,
+        reason === 'otherType' ? shown : value.parts.find(({ type }) => type === 'register'),
+        { region, isIncoming },
+      );
+      this.add({
+        key,
+        loser: { parts: [loser] },
+        loserStamp: stamp,
+        winnerStamp,
+        ...regions,
+        winner: shown === null || shown.type === 'document' ? null : { parts: [shown] },
+        reason: reason === 'laterStamp' ? (isIncoming ? 'superseded' : 'overwrote') : reason,
+      });
+    }
+  }
+
+  /** The dots of registers tell; of other types only the side that came in is known. */
+  #regionsOf(
+    loser: Discarded['loser'],
+    winner: Discarded['loser'] | null | undefined,
+    { region, isIncoming }: { region: RegionId; isIncoming: boolean },
+  ): Pick<ConflictRecord, 'loserRegion' | 'winnerRegion'> {
+    const { replicaRegions } = this.#parts.header;
+    const of = (part: typeof winner): RegionId | null =>
+      part?.type === 'register' ? (replicaRegions.get(part.dot.replica) ?? null) : null;
+    if (isIncoming) return { loserRegion: region, winnerRegion: of(winner) };
+    return { loserRegion: of(loser), winnerRegion: of(winner) ?? region };
+  }
+
+  /** A write that takes no effect at all. */
+  write(
+    op: Operation,
+    { key, reason, winnerStamp }: { key: string; reason: ConflictReason; winnerStamp: Stamp },
+  ): void {
+    this.add({
+      key,
+      reason,
+      loser: operationDelta(op),
+      loserStamp: op.stamp,
+      loserRegion: this.#parts.header.replicaRegions.get(op.dot.replica) ?? this.#parts.region,
+      winner: null,
+      winnerStamp,
+      winnerRegion: null,
+    });
+  }
+
+  add(record: Omit<ConflictRecord, 'clusterMs' | 'timeMs'>): void {
+    const { conflicts, clusterMs } = this.#parts.header;
+    this.#parts.store.defer(
+      this.#parts.keys.conflict(conflicts.next++),
+      encodeConflict({ ...record, timeMs: this.#wallMs, clusterMs }),
+    );
+    this.#counts.push({ reason: record.reason, loserRegion: record.loserRegion, winnerRegion: record.winnerRegion });
+  }
+}
+
+/** True if what the operation wrote was discarded. */
+export function isAmong(op: Operation, discarded: readonly Discarded[]): boolean {
+  return discarded.some(({ loser, reason }) =>
+    reason === 'otherType' ? loser.type === op.body.type : isOwn(loser, op),
+  );
+}
+
+/** True if the loser is what this very operation wrote. */
+function isOwn(loser: Discarded['loser'], op: Operation): boolean {
+  if (loser.type === 'register') return equalDots(loser.dot, op.dot);
+  return loser.type === 'document' && [...loser.writes.entries.values()].some(({ dot }) => equalDots(dot, op.dot));
+}

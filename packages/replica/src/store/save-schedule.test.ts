@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { MemoryStorage } from './memory-storage.ts';
+import { SaveSchedule } from './save-schedule.ts';
+import { StagedStore } from './staged-store.ts';
+
+const options = { replica: 0, limits: { logKeepEntries: 10, logKeepBytes: 1_000 } };
+
+/** How many writes make a save due, while no time passes. */
+function writesUntilDue(keyOf: (count: number) => string, valueBytes: number): number {
+  const store = new StagedStore(new MemoryStorage());
+  const schedule = new SaveSchedule(options, 0);
+  const value = new Uint8Array(valueBytes);
+  let count = 0;
+  while (count < 100_000 && !schedule.isDue(0, store, [])) store.defer(keyOf(count++), value);
+  return count;
+}
+
+it('bounds the records and the bytes of a save, and the bytes to replay', () => {
+  expect(writesUntilDue(String, 1)).toBe(16_384);
+  expect(writesUntilDue(String, 2 ** 20)).toBe(4);
+  expect(writesUntilDue(() => 'k', 2 ** 20)).toBe(16);
+});
+
+it('saves a quiet partition although another one is busy', () => {
+  const schedule = new SaveSchedule(options, 0);
+  const unsaved = { deferredCount: 1, deferredBytes: 1, changedBytes: 1 };
+  const isDue = (nowMs: number): boolean =>
+    schedule.isDue(nowMs, unsaved, [
+      { state: { applied: nowMs }, appliedDurable: 0, log: { storedCommit: nowMs - 1, surplusEnd: () => 0 } },
+      { state: { applied: 5 }, appliedDurable: 0, log: { storedCommit: 4, surplusEnd: () => 0 } },
+    ]);
+  expect([isDue(100), isDue(200)]).toEqual([false, true]);
+});

@@ -1,0 +1,82 @@
+interface LogLimits {
+  readonly logKeepEntries: number;
+  readonly logKeepBytes: number;
+}
+
+/** How far one partition has got. */
+export interface Progress {
+  readonly state: { readonly applied: number };
+  /** The applied index of the saved state. The log cannot be compacted beyond it. */
+  readonly appliedDurable: number;
+  /** A restart replays the log up to `storedCommit`. The entries up to `surplusEnd` exceed the log's limits. */
+  readonly log: { readonly storedCommit: number; surplusEnd(limits: LogLimits): number };
+}
+
+/** The applied state that has not been saved. */
+export interface Unsaved {
+  readonly deferredCount: number;
+  /** What a save would write. */
+  readonly deferredBytes: number;
+  /** This includes overwritten values, so it measures what a restart would replay. */
+  readonly changedBytes: number;
+}
+
+/** These two bound the pause that a save causes. Log appends wait for it, and for a new journal file if it fills most of one. */
+const recordsMax = 16_384;
+const bytesMax = 4 * 1_024 * 1_024;
+/** These two bound the replay at a restart. */
+const changedBytesMax = 16 * 1_024 * 1_024;
+const ageMsMax = 2_000;
+/** A restart restores everything that was applied two checks before the crash, which is less than 200 ms. */
+const checkEveryMs = 80;
+
+/**
+ * Decides when applied state goes to storage. The Raft log is its write-ahead log: under load, each append also stores the commit
+ * index, so a restart can replay everything and saves can be rare. A key that changes often is then written once per save. When
+ * appends stop, the stored commit index falls behind, and the state is saved instead.
+ */
+export class SaveSchedule {
+  /** Replicas apply the same entries. Different limits keep them from pausing together, so a majority goes on committing. */
+  readonly #scale: number;
+  readonly #limits: LogLimits;
+  #savedMs: number;
+  #checkedMs: number;
+  /** The applied index of each partition at the last check. */
+  #checked: readonly number[] = [];
+
+  constructor({ replica, limits }: { readonly replica: number; readonly limits: LogLimits }, nowMs: number) {
+    this.#limits = limits;
+    this.#scale = 1 - (replica % 64) / 400;
+    this.#savedMs = nowMs;
+    this.#checkedMs = nowMs;
+  }
+
+  isDue(nowMs: number, unsaved: Unsaved, partitions: readonly Progress[]): boolean {
+    const { deferredCount, deferredBytes, changedBytes } = unsaved;
+    if (deferredCount === 0) return false;
+    const fill = Math.max(deferredCount / recordsMax, deferredBytes / bytesMax, changedBytes / changedBytesMax);
+    if (fill >= this.#scale) return true;
+    if (nowMs - this.#checkedMs < checkEveryMs) return false;
+    const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;
+    const isOld = nowMs - this.#savedMs >= this.#scale * ageMsMax;
+    if (wasIdle || isOld || partitions.some(({ log, appliedDurable }) => log.surplusEnd(this.#limits) > appliedDurable))
+      return true;
+    const checked = this.#checked;
+    const isBusy = partitions.some(({ state }, id) => state.applied !== checked[id]);
+    const isReplayable = partitions.every(
+      ({ log, appliedDurable }, id) => Math.max(log.storedCommit, appliedDurable) >= (checked[id] ?? 0),
+    );
+    this.#check(nowMs, partitions);
+    return !isBusy || !isReplayable;
+  }
+
+  saved(nowMs: number): void {
+    this.#savedMs = nowMs;
+    this.#check(nowMs, []);
+  }
+
+  #check(nowMs: number, partitions: readonly Progress[]): void {
+    this.#checkedMs = nowMs;
+    this.#checked = partitions.map(({ state }) => state.applied);
+  }
+}

@@ -1,2 +1,0 @@
-/** Of a node that says nothing of features. */
-export const noFeatures: ReadonlySet<string> = new Set();

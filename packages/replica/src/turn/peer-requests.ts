@@ -1,0 +1,53 @@
+import type { NodeId } from '@skerry/base';
+import { firstAsk } from './asking.ts';
+import type { PeerMessage } from './peer-message.ts';
+import type { Turn } from './turn.ts';
+
+export type PeerResponse = Extract<PeerMessage, { kind: 'told' | 'view' | 'read' }>;
+
+export interface PeerRequest {
+  readonly onResponse: (from: NodeId, response: PeerResponse) => void;
+  /** Called a few times a second, so that the request can time out. */
+  readonly onCheck?: () => void;
+  readonly onPeerDown?: (node: NodeId) => void;
+}
+
+const resendMs = 200;
+
+/** The one table of the requests that this node has sent to its peers: sub-requests and reads of a key. Responses carry the number. */
+export class PeerRequests {
+  readonly open: Map<number, PeerRequest> = new Map();
+  readonly #turn: Turn;
+  #next: number;
+
+  constructor(turn: Turn) {
+    this.#turn = turn;
+    this.#next = firstAsk(turn);
+  }
+
+  /** Returns the request's number. */
+  add(request: PeerRequest): number {
+    this.open.set(this.#next, request);
+    return this.#next++;
+  }
+
+  /** Calls `send` now and at intervals, because messages get lost and leaders change. Removes the request once `isWanted` is false. */
+  repeat(ask: number, isWanted: () => boolean, send: () => void): void {
+    if (!isWanted()) this.open.delete(ask);
+    if (!this.open.has(ask)) return;
+    send();
+    this.#turn.at(this.#turn.now.monoMs + resendMs, () => this.repeat(ask, isWanted, send));
+  }
+
+  receive(from: NodeId, response: PeerResponse): void {
+    this.open.get(response.ask)?.onResponse(from, response);
+  }
+
+  check(): void {
+    for (const request of [...this.open.values()]) request.onCheck?.();
+  }
+
+  peerDown(node: NodeId): void {
+    for (const request of [...this.open.values()]) request.onPeerDown?.(node);
+  }
+}

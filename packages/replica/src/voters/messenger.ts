@@ -1,0 +1,73 @@
+import { DecodeError, partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
+import type { Places } from '../placement/places.ts';
+import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type VoterMessage } from '../regions/link-message.ts';
+import { votersFeature } from '../state/features.ts';
+import type { Turn } from '../turn/turn.ts';
+
+/** A message with its sender, and the number of the hash range that it is about (see `numberOf`). */
+export interface Delivery<Message extends VoterMessage = VoterMessage> {
+  readonly from: RegionId;
+  readonly slice: PartitionId;
+  readonly message: Message;
+}
+
+/**
+ * Carries voter messages to the node that needs them, in this region or another: a request for positions to the partition's leader, a
+ * report to the node that requested it, and a voter record to every node. Messages may be lost.
+ */
+export class Messenger {
+  readonly #turn: Turn;
+  readonly #places: Places;
+  readonly #deliver: (delivery: Delivery) => void;
+  #malformed = 0;
+
+  constructor(turn: Turn, places: Places, deliver: (delivery: Delivery) => void) {
+    this.#turn = turn;
+    this.#places = places;
+    this.#deliver = deliver;
+  }
+
+  get malformedCount(): number {
+    return this.#malformed;
+  }
+
+  send(to: RegionId, slice: PartitionId, message: VoterMessage): void {
+    if (to === this.#turn.options.region) this.#route({ from: to, slice, message });
+    else this.#turn.link.send(to, encodeLinkFrame(slice, message));
+  }
+
+  /** `isRelayed`: another node of this region has already chosen this node as the recipient. */
+  receive(from: RegionId, frame: Uint8Array, isRelayed: boolean): void {
+    let message: VoterMessage;
+    try {
+      message = decodeLinkFrame(frame) as VoterMessage;
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      this.#malformed++;
+      return;
+    }
+    const delivery = { from, slice: partitionOfFrame(frame) as PartitionId, message };
+    if (isRelayed) this.#deliver(delivery);
+    else this.#route(delivery);
+  }
+
+  #route(delivery: Delivery): void {
+    const { options, featuresOf } = this.#turn;
+    for (const node of this.#recipients(delivery)) {
+      if (node === options.node) this.#deliver(delivery);
+      else if (featuresOf.get(node)?.has(votersFeature) === true) {
+        const frame = encodeLinkFrame(delivery.slice, delivery.message);
+        this.#turn.send(node, { kind: 'relay', partition: partitionId(0), region: delivery.from, frame, note: true });
+      }
+    }
+  }
+
+  #recipients({ slice, message }: Delivery): readonly NodeId[] {
+    const { slices, options, connected } = this.#turn;
+    if (message.kind === 'voters') return [options.node, ...connected];
+    if (message.kind === 'positions') return [message.node];
+    const id = slices.idOf(slice);
+    const leader = id === null ? null : this.#places.leaderOf(id);
+    return leader === null ? [] : [leader];
+  }
+}

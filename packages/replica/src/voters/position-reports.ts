@@ -1,0 +1,113 @@
+import type { Partition } from '../partition.ts';
+import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
+import { linkNumberOf } from '../regions/link-number.ts';
+import type { Turn } from '../turn/turn.ts';
+import { isCounting } from './agreement.ts';
+import type { Delivery, Messenger } from './messenger.ts';
+import type { VoterView } from './voter-view.ts';
+
+type Ask = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
+
+/** Requests beyond this limit are dropped, and their senders repeat them. */
+const heldMax = 1_024;
+/** After this long, a request gets the positions as they are. The sender learns of the progress, and asks again. */
+const holdMsMax = 1_000;
+/** A report that the quorum has not confirmed by then is abandoned. */
+const confirmMsMax = 10_000;
+
+interface PositionReportsParts {
+  readonly partitions: readonly Partition[];
+  readonly view: VoterView;
+  readonly messenger: Messenger;
+}
+
+export function positionsOf({ state }: Partition): LogPosition[] {
+  return Array.from(state.header.origins, ([origin, { region, applied: received }]) => ({
+    origin,
+    region,
+    applied: state.regions.applied(origin),
+    received,
+  }));
+}
+
+export function covers(positions: readonly LogPosition[], wanted: readonly LogPosition[]): boolean {
+  return wanted.every(({ origin, applied, received }) => {
+    const position = positions.find((one) => one.origin === origin);
+    return (position?.applied ?? 0) >= applied && (position?.received ?? 0) >= received;
+  });
+}
+
+/** A partition's leader reports its positions in the region logs to the nodes, of any region, whose calls wait for them. */
+export class PositionReports {
+  readonly #turn: Turn;
+  readonly #parts: PositionReportsParts;
+  #held: { readonly ask: Ask; readonly untilMs: number }[] = [];
+  /** A read was queued, and a partition must be flushed to start it. */
+  isBehind = false;
+
+  constructor(turn: Turn, parts: PositionReportsParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  get heldCount(): number {
+    return this.#held.length;
+  }
+
+  receive(ask: Ask): void {
+    const partition = this.#partitionOf(ask);
+    if (partition === null) return;
+    partition.links.hurry();
+    if (this.#isDue(partition, ask)) this.#report(partition, ask);
+    else if (this.#held.length < heldMax) this.#held.push({ ask, untilMs: this.#turn.now.monoMs + holdMsMax });
+  }
+
+  /** Runs after the partitions have applied the turn's entries. */
+  flush(): void {
+    if (this.#held.length === 0) return;
+    for (const held of this.#held.splice(0)) {
+      const partition = this.#partitionOf(held.ask);
+      if (partition === null) continue;
+      if (this.#isDue(partition, held.ask) || this.#turn.now.monoMs >= held.untilMs) this.#report(partition, held.ask);
+      else this.#held.push(held);
+    }
+  }
+
+  #isDue(partition: Partition, { message }: Ask): boolean {
+    return this.#parts.view.set.version >= message.version && covers(positionsOf(partition), message.after);
+  }
+
+  /**
+   * The order matters for I19. The region must count under the sender's set before it reads its positions, or a newcomer could report
+   * positions from before it caught up. It confirms its version afterwards, so a write that it acknowledges under one version is in
+   * every report that it makes under the next.
+   */
+  #report(partition: Partition, ask: Ask): void {
+    const { view, messenger } = this.#parts;
+    const { from, slice, message } = ask;
+    const { region } = this.#turn.options;
+    const { own } = view;
+    const counts = own.set.version === message.version && isCounting(region, own) && !partition.proposals.isLogOver;
+    const untilMs = this.#turn.now.monoMs + confirmMsMax;
+    const isOpen = (): boolean => this.#turn.now.monoMs < untilMs && linkNumberOf(partition) === slice;
+    const run = (): void => {
+      const { node, round, purpose } = message;
+      const report = { kind: 'positions', node, round, purpose, counts, positions: positionsOf(partition) } as const;
+      const serve = (): void => messenger.send(from, slice, { ...report, version: view.set.version });
+      view.first.linearize({ serve, isOpen });
+      this.isBehind = true;
+    };
+    // Applied positions are committed. Only a report that must include all earlier commits needs the partition's quorum.
+    const mustBeCurrent = message.purpose === 'read' ? from !== region : from === region;
+    if (!mustBeCurrent) return run();
+    // A transaction's caller has its response before all partitions have logged their parts.
+    const awaitsTransactions = message.purpose === 'transaction' || message.purpose === 'everything';
+    partition.heldKeys.whenReadable(() => awaitsTransactions, { run, isOpen });
+    this.isBehind = true;
+  }
+
+  #partitionOf({ slice }: Ask): Partition | null {
+    const partition = this.#parts.partitions[this.#turn.slices.idOf(slice) ?? -1];
+    return partition?.isLeader === true && linkNumberOf(partition) === slice ? partition : null;
+  }
+}

@@ -1,0 +1,291 @@
+import type { PartitionId, RegionId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import type { Places } from '../placement/places.ts';
+import type { LogPosition, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
+import type { VoterSet } from '../state/regions/voter-record.ts';
+import { firstAsk } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import { compareSets } from './agreement.ts';
+import type { Delivery, Messenger } from './messenger.ts';
+import { covers, positionsOf } from './position-reports.ts';
+import type { VoterView } from './voter-view.ts';
+
+/** A wait for other regions. */
+export interface RegionWait {
+  readonly kind: RoundPurpose;
+  /** The keys whose partitions are involved; null: all partitions. */
+  readonly keys: readonly string[] | null;
+  /** How many regions must confirm. */
+  readonly quorum: (set: VoterSet) => number;
+  readonly isOpen: () => boolean;
+  readonly onDone: (regions: readonly RegionId[]) => void;
+}
+
+/** The waits of one partition and purpose that began in the same turn. */
+interface Round {
+  /** The number of the first request that was sent after the waits began; Infinity until then. */
+  number: number;
+  readonly waits: Set<RegionWait>;
+  /** For writes: the positions that other regions must reach. They are null until this region has reported them. */
+  target: readonly LogPosition[] | null;
+  /** For reads: the positions that other regions reported, until this region has applied them. */
+  readonly reported: Map<RegionId, readonly LogPosition[]>;
+  readonly confirmed: Set<RegionId>;
+  hasOwnReport: boolean;
+}
+
+/** The open rounds of one partition and purpose. One request serves all of them. */
+interface Lane {
+  readonly partition: PartitionId;
+  readonly slice: PartitionId;
+  readonly purpose: RoundPurpose;
+  /** Reports to earlier requests are about another voter set, or were meant for an earlier process. */
+  readonly firstNumber: number;
+  rounds: Round[];
+  isOwnDue: boolean;
+  areOthersDue: boolean;
+  retriedMs: number;
+}
+
+interface RoundsParts {
+  readonly partitions: readonly Partition[];
+  readonly places: Places;
+  readonly view: VoterView;
+  readonly messenger: Messenger;
+}
+
+/**
+ * Collects positions from the voting regions for the calls of this node (docs/internals/replication.md). This region is asked like any
+ * other, through the partition's leader, so it does not matter where the partition is hosted.
+ */
+export class Rounds {
+  readonly #turn: Turn;
+  readonly #parts: RoundsParts;
+  readonly #waits: Map<RegionWait, readonly Round[]> = new Map();
+  readonly #lanes: Map<string, Lane> = new Map();
+  /** The voter set and the number of partitions that the lanes were made for. */
+  #basis: { readonly set: VoterSet; readonly partitionCount: number } | null = null;
+  /** Waits that are complete. Their callers continue at the start of a turn, not inside a partition's flush. */
+  readonly #done: { readonly wait: RegionWait; readonly regions: readonly RegionId[] }[] = [];
+  #nextNumber = 0;
+  #requests = 0;
+  isBehind = false;
+
+  constructor(turn: Turn, parts: RoundsParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  get openCount(): number {
+    return this.#waits.size;
+  }
+
+  /** Requests sent to other regions since the start. */
+  get requestCount(): number {
+    return this.#requests;
+  }
+
+  /** `onDone` is called in a later step, at most once. */
+  begin(wait: RegionWait): void {
+    const { slices } = this.#turn;
+    if (this.#nextNumber === 0) this.#nextNumber = firstAsk(this.#turn);
+    const partitions = wait.keys === null ? slices.all() : new Set(wait.keys.map((key) => slices.partitionOf(key)));
+    const rounds = Array.from(partitions, (partition) => this.#nextRound(partition, wait.kind));
+    for (const round of rounds) round.waits.add(wait);
+    this.#waits.set(wait, rounds);
+    this.isBehind = true;
+  }
+
+  /** The regions that have confirmed all partitions of an open wait. */
+  confirmed(wait: RegionWait): RegionId[] {
+    const rounds = this.#waits.get(wait);
+    const voters = this.#parts.view.set.voters.map(({ region }) => region);
+    return voters.filter((region) => rounds?.every(({ confirmed }) => confirmed.has(region)));
+  }
+
+  receive({ from, slice, message }: Delivery<Extract<VoterMessage, { kind: 'positions' }>>): void {
+    this.#restartIfChanged();
+    const lane = this.#lanes.get(`${slice} ${message.purpose}`);
+    if (lane === undefined || message.round < lane.firstNumber || message.round >= this.#nextNumber) return;
+    // A region with a newer set sends its record too, and the waits then start again.
+    if (message.version !== this.#parts.view.set.version) return;
+    const isOwn = from === this.#turn.options.region;
+    for (const round of lane.rounds) {
+      const isFresh = message.round >= round.number;
+      if (isOwn) {
+        if (isFresh) this.#takeOwnReport(lane, round, message);
+      } else if (!message.counts || round.confirmed.has(from)) continue;
+      else if (lane.purpose !== 'read') {
+        if (round.target !== null && covers(message.positions, round.target)) this.#confirm(round, from);
+      } else if (isFresh && !round.reported.has(from)) {
+        round.reported.set(from, message.positions);
+        if (this.#parts.places.isAway(lane.partition)) lane.isOwnDue = this.isBehind = true;
+      }
+    }
+    if (isOwn) this.#confirmApplied(lane, message.positions);
+    else this.#confirmAppliedHere(lane);
+  }
+
+  /** Completes the reads whose positions this node has applied. */
+  applied(): void {
+    if (this.#lanes.size === 0) return;
+    this.#restartIfChanged();
+    for (const lane of this.#lanes.values()) this.#confirmAppliedHere(lane);
+  }
+
+  flush(): void {
+    if (!this.isBehind) return;
+    for (const { wait, regions } of this.#done.splice(0)) if (wait.isOpen()) wait.onDone(regions);
+    this.#restartIfChanged();
+    this.isBehind = false;
+    for (const lane of this.#lanes.values()) if (lane.isOwnDue || lane.areOthersDue) this.#ask(lane);
+  }
+
+  tick(): void {
+    if (this.#lanes.size === 0) return;
+    this.#restartIfChanged();
+    const { now, options } = this.#turn;
+    for (const [name, lane] of this.#lanes) {
+      if (lane.purpose !== 'read') this.#confirmOldRegions(lane);
+      if (now.monoMs - lane.retriedMs >= options.timing.linkHeartbeatMs) {
+        lane.retriedMs = now.monoMs;
+        for (const { waits } of lane.rounds) for (const wait of waits) if (!wait.isOpen()) this.#end(wait);
+        lane.isOwnDue = lane.areOthersDue = this.isBehind = true;
+      }
+      lane.rounds = lane.rounds.filter(({ waits }) => waits.size > 0);
+      if (lane.rounds.length === 0) this.#lanes.delete(name);
+    }
+  }
+
+  #nextRound(partition: PartitionId, purpose: RoundPurpose): Round {
+    const slice = this.#turn.slices.numberOf(partition);
+    const name = `${slice} ${purpose}`;
+    const lane = this.#lanes.get(name) ?? {
+      partition,
+      slice,
+      purpose,
+      firstNumber: this.#nextNumber,
+      rounds: [],
+      isOwnDue: true,
+      areOthersDue: false,
+      retriedMs: this.#turn.now.monoMs,
+    };
+    this.#lanes.set(name, lane);
+    lane.isOwnDue = true;
+    lane.areOthersDue ||= purpose === 'read';
+    const last = lane.rounds.at(-1);
+    if (last?.number === Infinity) return last;
+    const round: Round = {
+      number: Infinity,
+      waits: new Set(),
+      target: null,
+      reported: new Map(),
+      confirmed: new Set(),
+      hasOwnReport: false,
+    };
+    lane.rounds.push(round);
+    return round;
+  }
+
+  /** Confirmations count under one voter set only, and a split changes which partitions must confirm. */
+  #restartIfChanged(): void {
+    const { set } = this.#parts.view;
+    const { slices } = this.#turn;
+    const partitionCount = slices.isSplit ? slices.all().length : slices.count;
+    const before = this.#basis;
+    if (before?.partitionCount === partitionCount && (before.set === set || compareSets(before.set, set) === 0)) return;
+    this.#basis = { set, partitionCount };
+    const waits = [...this.#waits.keys()];
+    this.#waits.clear();
+    this.#lanes.clear();
+    for (const wait of waits) this.begin(wait);
+  }
+
+  #ask(lane: Lane): void {
+    const { view, messenger } = this.#parts;
+    const { region: own, node } = this.#turn.options;
+    const { slice, purpose, isOwnDue, areOthersDue } = lane;
+    lane.isOwnDue = lane.areOthersDue = false;
+    const { version, voters } = view.set;
+    if (version === 0) return;
+    const ask = { kind: 'positionsAsk', node, round: this.#nextNumber++, purpose, version } as const;
+    const rounds = lane.rounds.filter(({ waits }) => waits.size > 0);
+    for (const round of rounds) round.number = Math.min(round.number, ask.round);
+    if (isOwnDue) {
+      if (rounds.some(({ hasOwnReport }) => !hasOwnReport)) messenger.send(own, slice, { ...ask, after: [] });
+      const reported = rounds.findLast((round) => round.reported.size > 0)?.reported.values() ?? [];
+      for (const after of reported) messenger.send(own, slice, { ...ask, after });
+    }
+    for (const { region } of areOthersDue ? voters : []) {
+      const round = rounds.findLast(
+        ({ confirmed, reported, target }) =>
+          !confirmed.has(region) && (purpose === 'read' ? !reported.has(region) : target !== null),
+      );
+      if (region === own || round === undefined || !view.isUpgraded(region)) continue;
+      this.#requests++;
+      messenger.send(region, slice, { ...ask, after: round.target ?? [] });
+    }
+  }
+
+  #takeOwnReport(lane: Lane, round: Round, report: Extract<VoterMessage, { kind: 'positions' }>): void {
+    const { region } = this.#turn.options;
+    if (lane.purpose !== 'read' && round.target === null) {
+      round.target = report.positions.filter((one) => lane.purpose === 'everything' || one.region === region);
+      lane.areOthersDue = this.isBehind = true;
+    }
+    round.hasOwnReport ||= report.counts;
+    if (report.counts) round.confirmed.add(region);
+    this.#finish(round);
+  }
+
+  #confirmAppliedHere(lane: Lane): void {
+    const partition = this.#parts.partitions[lane.partition];
+    if (partition === undefined || this.#parts.places.isAway(lane.partition)) return;
+    if (lane.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(lane, positionsOf(partition));
+  }
+
+  /** Each report counts by itself, because a region may be lost together with entries that it has just reported. */
+  #confirmApplied(lane: Lane, applied: readonly LogPosition[]): void {
+    for (const round of lane.rounds) {
+      for (const [region, positions] of round.reported) {
+        // A read needs only what took effect: a transaction that is held back there has not been acknowledged.
+        const wanted = positions.map((one) => ({ ...one, received: 0 }));
+        if (!covers(applied, wanted)) continue;
+        round.reported.delete(region);
+        this.#confirm(round, region);
+      }
+    }
+  }
+
+  /** A 0.2 region answers no requests, but its heartbeats carry its positions. */
+  #confirmOldRegions(lane: Lane): void {
+    const { view, partitions } = this.#parts;
+    for (const { region, incarnation, since } of view.set.voters) {
+      if (since > 0 || !view.isOld(region) || view.incarnationOf(region) !== incarnation) continue;
+      const told = partitions[lane.partition]?.links.heard.of(region)?.heartbeat.positions ?? [];
+      const positions = told.map((one) => ({ ...one, received: one.applied }));
+      for (const round of lane.rounds)
+        if (round.target !== null && covers(positions, round.target)) this.#confirm(round, region);
+    }
+  }
+
+  #confirm(round: Round, region: RegionId): void {
+    round.confirmed.add(region);
+    this.#finish(round);
+  }
+
+  #finish({ waits }: Round): void {
+    for (const wait of waits) {
+      const regions = this.confirmed(wait);
+      if (regions.length < wait.quorum(this.#parts.view.set)) continue;
+      this.#end(wait);
+      this.#done.push({ wait, regions });
+      this.isBehind = true;
+    }
+  }
+
+  #end(wait: RegionWait): void {
+    for (const round of this.#waits.get(wait) ?? []) round.waits.delete(wait);
+    this.#waits.delete(wait);
+  }
+}

@@ -1,0 +1,162 @@
+import { partitionId } from '@skerry/base';
+import { voterRecordTraits, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
+import type { Turn } from '../turn/turn.ts';
+import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } from './agreement.ts';
+import type { Messenger } from './messenger.ts';
+import type { Rounds } from './rounds.ts';
+import type { VoterView } from './voter-view.ts';
+
+const stepEveryMs = 50;
+/** A lock holder's clock may run this much slower than the leader's. */
+const driftFactor = 1.1;
+
+interface VoterChangesParts {
+  readonly view: VoterView;
+  readonly rounds: Rounds;
+  readonly messenger: Messenger;
+}
+
+/** What a leader knows only during its term. */
+interface Leading {
+  readonly term: number;
+  /** The record that was proposed and is not applied yet, as stored. */
+  proposed: string | null;
+  /** The record that was last sent to the other regions, and when. */
+  sent: string;
+  sentMs: number;
+  /** When this region last took a step in a ballot. */
+  ballotMs: number;
+  /** The set under which the region is catching up, and when it had done so. */
+  catchUp: { readonly set: VoterSet; doneMs: number | null } | null;
+  /** A set that a node of this region asks for without agreement: a forced one, or this region alone. */
+  imposed: VoterSet | null;
+}
+
+/** The leader of partition 0 advances its region's voter record, one Raft entry at a time, and sends it to the other regions. */
+export class VoterChanges {
+  readonly #turn: Turn;
+  readonly #parts: VoterChangesParts;
+  #leading: Leading | null = null;
+  #steppedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(turn: Turn, parts: VoterChangesParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  impose(set: VoterSet): void {
+    if (this.#leading !== null) this.#leading.imposed = set;
+  }
+
+  tick(): void {
+    const { monoMs } = this.#turn.now;
+    if (monoMs - this.#steppedMs < stepEveryMs) return;
+    this.#steppedMs = monoMs;
+    const { view } = this.#parts;
+    const leading = this.#lead();
+    if (leading === null || view.hasOldNode || view.own.origin === 0) return;
+    if (leading.proposed !== null && leading.proposed !== JSON.stringify(view.stored)) return;
+    leading.proposed = null;
+    const next = this.#next(view.own, leading);
+    // An incarnation must be durable before other regions learn it. Before the first proposal, the log itself is that record.
+    const isBlank = next.set.version === 0 && next.accepted === null;
+    if (next === view.stored || isBlank) return this.#broadcast(next, leading);
+    const traits = voterRecordTraits(next);
+    if (view.first.proposals.proposeTogether([{ kind: 'memberTraits', traits }])) leading.proposed = traits.zone;
+  }
+
+  /** null unless this node leads, and has applied everything that earlier leaders committed. */
+  #lead(): Leading | null {
+    const { isLeader, currentTerm: term, state } = this.#parts.view.first;
+    if (!isLeader || state.header.term !== term) this.#leading = null;
+    else if (this.#leading?.term !== term)
+      this.#leading = { term, proposed: null, sent: '', sentMs: 0, ballotMs: -Infinity, catchUp: null, imposed: null };
+    return this.#leading;
+  }
+
+  #next(own: VoterRecord, leading: Leading): VoterRecord {
+    const { view } = this.#parts;
+    const { now, options } = this.#turn;
+    const { region } = options;
+    const decreed = this.#withoutBallot(own, leading);
+    if (decreed !== null) return adopt(own, decreed);
+    // Voters wait for different times, so that two proposers do not outbid each other forever.
+    const patienceMs = options.timing.linkRetryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
+    const mayBeginBallot = now.monoMs - leading.ballotMs >= patienceMs;
+    const next = nextRecord(own, { region, others: view.others(), wanted: view.wanted(), mayBeginBallot });
+    if (next === own) return own.set.version === 0 ? this.#acceptFounders(own) : this.#catchUp(own, leading);
+    leading.ballotMs = next.set === own.set ? now.monoMs : -Infinity;
+    return next;
+  }
+
+  /** The first set, a forced set, or the next set of a region that is alone and has lost data. */
+  #withoutBallot(own: VoterRecord, leading: Leading): VoterSet | null {
+    const { view } = this.#parts;
+    const { imposed } = leading;
+    leading.imposed = null;
+    const isAlone = view.otherRegions.length === 0;
+    if (imposed !== null && imposed.version > own.set.version && (imposed.version > 1 || isAlone)) return imposed;
+    const { version, voters } = own.set;
+    if (version === 0) {
+      // The others may have chosen these founders and lost every trace of it. Founding again would hide that a majority is gone.
+      const agreed = { version: 1, voters: own.accepted?.voters ?? [] };
+      const replaced = agreed.voters.filter(
+        (one) => (view.incarnationOf(one.region) ?? one.incarnation) !== one.incarnation,
+      );
+      if (replaced.length >= majorityOf(agreed)) return agreed;
+      const founders = isAlone ? null : view.founders();
+      return founders !== null && view.dissenters(founders).length === 0 ? { version: 1, voters: founders } : null;
+    }
+    const self = voterIn(own.set, this.#turn.options.region);
+    if (!isAlone || voters.length > 1 || self === undefined || self.incarnation === own.incarnation) return null;
+    const successor = { ...self, incarnation: own.incarnation, since: version + 1, isRebuilt: true };
+    return { version: version + 1, voters: [successor] };
+  }
+
+  /** Other regions can choose the first set on this region's word, so the region commits its proposal before it sends it. */
+  #acceptFounders(own: VoterRecord): VoterRecord {
+    const { view } = this.#parts;
+    const voters = view.otherRegions.length === 0 ? null : view.founders();
+    if (voters === null) return own;
+    const isKnown = compareSets({ version: 0, voters }, { version: 0, voters: own.accepted?.voters ?? [] }) === 0;
+    return isKnown ? own : { ...own, accepted: { ballot: 0, voters } };
+  }
+
+  /** Under each set, a voter first reads all partitions from a majority, and then lets the longest lock TTL pass. */
+  #catchUp(own: VoterRecord, leading: Leading): VoterRecord {
+    const { now, options } = this.#turn;
+    const { set } = own;
+    if (voterIn(set, options.region)?.incarnation !== own.incarnation || own.aged >= set.version) return own;
+    if (leading.catchUp === null || compareSets(leading.catchUp.set, set) !== 0) {
+      const catchUp = { set, doneMs: own.caughtUp >= set.version ? now.monoMs : null };
+      leading.catchUp = catchUp;
+      const quorum = catchUpQuorum(options.region, own);
+      const isCurrent = (): boolean =>
+        this.#leading?.catchUp === catchUp && compareSets(this.#parts.view.set, set) === 0;
+      this.#parts.rounds.begin({
+        kind: 'read',
+        keys: null,
+        quorum: () => quorum,
+        isOpen: () => catchUp.doneMs === null && isCurrent(),
+        onDone: () => (catchUp.doneMs = this.#turn.now.monoMs),
+      });
+    }
+    const { doneMs } = leading.catchUp;
+    if (doneMs === null) return own;
+    if (own.caughtUp < set.version) return { ...own, caughtUp: set.version };
+    return now.monoMs - doneMs < driftFactor * options.timing.globalLockTtlMsMax ? own : { ...own, aged: set.version };
+  }
+
+  #broadcast(own: VoterRecord, leading: Leading): void {
+    const { view, messenger } = this.#parts;
+    const { now, options } = this.#turn;
+    const recipients = view.otherRegions.filter((region) => view.isUpgraded(region));
+    if (recipients.length === 0) return;
+    const record = own.set.version > 0 ? own : { ...own, set: { version: 0, voters: own.accepted?.voters ?? [] } };
+    const text = JSON.stringify([record, recipients]);
+    if (text === leading.sent && now.monoMs - leading.sentMs < options.timing.linkRetryMs) return;
+    leading.sent = text;
+    leading.sentMs = now.monoMs;
+    for (const region of recipients) messenger.send(region, partitionId(0), { kind: 'voters', record });
+  }
+}

@@ -1,0 +1,227 @@
+import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
+import type { VotersAnswer } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import { features, votersFeature } from '../state/features.ts';
+import { originOf } from '../state/regions/region-log.ts';
+import {
+  noVoterRecord,
+  voterRecordOf,
+  voterRecordSlot,
+  type Voter,
+  type VoterRecord,
+  type VoterSet,
+} from '../state/regions/voter-record.ts';
+import type { Turn } from '../turn/turn.ts';
+import { compareSets, isCounting, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
+
+/** A region sends its record every `linkRetryMs`. After this many intervals without one, it counts as unreachable. */
+const missedRecordsMax = 3;
+const unknown = replicaId(0);
+
+/** The voting regions as one node sees them: the record that its region has committed, and what the other regions have sent. */
+export class VoterView {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  readonly #received: Map<RegionId, { readonly record: VoterRecord; readonly atMs: number }> = new Map();
+  /** A sole survivor keeps its log but may have lost committed entries, so it takes a new incarnation. */
+  readonly #survivor: ReplicaId | null;
+  #cache: { readonly state: object; readonly applied: number; readonly record: VoterRecord } | null = null;
+
+  constructor(turn: Turn, partitions: readonly Partition[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+    const { region, replica, isSoleVoter } = turn.options;
+    this.#survivor = isSoleVoter === true ? originOf(region, this.first.id, `${replica}/${turn.now.wallMs}`) : null;
+  }
+
+  /** Partition 0, which every node hosts. */
+  get first(): Partition {
+    return this.#partitions[0] as Partition;
+  }
+
+  get stored(): VoterRecord {
+    const { state } = this.first;
+    if (this.#cache?.state !== state || this.#cache.applied !== state.applied)
+      this.#cache = { state, applied: state.applied, record: voterRecordOf(state.placement.traitsOf(voterRecordSlot)) };
+    return this.#cache.record;
+  }
+
+  /** The stored record, or a blank one with the stored set if that record was written by an earlier incarnation. */
+  get own(): VoterRecord {
+    const { stored } = this;
+    const current = this.first.state.header.origin;
+    const origin = this.#turn.restored.has(current) ? unknown : current;
+    const survivor = stored.set.version > 0 ? this.#survivor : null;
+    if (stored.origin === origin && (survivor ?? stored.incarnation) === stored.incarnation) return stored;
+    return { ...noVoterRecord, origin, incarnation: survivor ?? origin, set: stored.set };
+  }
+
+  get set(): VoterSet {
+    return this.stored.set;
+  }
+
+  /** All other regions that are known or configured, evicted ones included. */
+  get otherRegions(): RegionId[] {
+    const { region: own, regions } = this.#turn.options;
+    const all = new Set([...this.first.state.header.regions.keys(), ...regions.map(({ region }) => region)]);
+    return [...all].filter((region) => region !== own).sort(compareText);
+  }
+
+  receive(from: RegionId, record: VoterRecord): void {
+    if (this.first.state.header.regions.has(from)) this.#received.set(from, { record, atMs: this.#turn.now.monoMs });
+  }
+
+  /** The records that arrived recently. */
+  others(): Map<RegionId, VoterRecord> {
+    const { now, options } = this.#turn;
+    const sinceMs = now.monoMs - missedRecordsMax * options.timing.linkRetryMs;
+    const recent = [...this.#received].filter(([, { atMs }]) => atMs >= sinceMs);
+    return new Map(recent.map(([region, { record }]) => [region, record]));
+  }
+
+  /** A region withdraws its announcement while it waits for a new member to connect, but it keeps sending its record. */
+  isUpgraded(region: RegionId): boolean {
+    return this.#turn.knownFeatures.ofRegion(region) > features.indexOf(votersFeature) || this.others().has(region);
+  }
+
+  /** True if the region has announced a version without voters. */
+  isOld(region: RegionId): boolean {
+    return this.#turn.knownFeatures.ofRegion(region) > 0 && !this.isUpgraded(region);
+  }
+
+  /** A connected node of this region runs a version without voters. */
+  get hasOldNode(): boolean {
+    return [...this.#turn.featuresOf.values()].some((announced) => !announced.has(votersFeature));
+  }
+
+  /** The incarnation of a reachable region; null: unknown. */
+  incarnationOf(region: RegionId): ReplicaId | null {
+    const { heard } = this.first.links;
+    const ofHeartbeat = this.isOld(region) && heard.isFresh(region) ? heard.of(region)?.heartbeat.origin : undefined;
+    const record = region === this.#turn.options.region ? this.own : this.others().get(region);
+    const incarnation = record?.incarnation ?? ofHeartbeat ?? unknown;
+    return incarnation === unknown ? null : incarnation;
+  }
+
+  /** All regions as founders; null while one of them is unreachable. */
+  founders(): Voter[] | null {
+    const regions = [this.#turn.options.region, ...this.otherRegions];
+    const founders = this.#asFounders(regions, []);
+    return founders.length === regions.length ? founders : null;
+  }
+
+  /** The regions that have not agreed to these founders. A 0.2 region agrees by naming the same regions in its heartbeat. */
+  dissenters(founders: readonly Voter[] | null): RegionId[] {
+    const others = this.others();
+    return this.otherRegions.filter((region) => {
+      if (founders === null) return this.incarnationOf(region) === null;
+      const proposed = others.get(region)?.set;
+      if (proposed !== undefined) return compareSets(proposed, { version: 0, voters: founders }) !== 0;
+      const named = this.first.links.heard.of(region)?.heartbeat.regions.map((one) => one.region) ?? [];
+      return [region, ...named].sort(compareText).join() !== founders.map((one) => one.region).join();
+    });
+  }
+
+  /** The next change that would bring the voters in line with the region list; null: none is possible now. */
+  wanted(): Voter[] | null {
+    const { set } = this;
+    const evicted = set.voters.find(({ region }) => this.#isEvicted(region));
+    const current = [...this.others()].filter(
+      ([region, record]) => compareSets(record.set, set) === 0 && !this.#isEvicted(region),
+    );
+    const admit = (region: RegionId, { incarnation }: VoterRecord, isRebuilt: boolean): Voter[] =>
+      withVoter(set.voters, region, { region, incarnation, since: set.version + 1, isRebuilt });
+    for (const [region, record] of current) {
+      const voter = voterIn(set, region);
+      if (voter !== undefined && voter.incarnation !== record.incarnation) return admit(region, record, true);
+    }
+    if (evicted !== undefined) {
+      const voters = withVoter(set.voters, evicted.region, null);
+      // A set that starts without a working majority could only be changed by force.
+      if (this.#workingCount(voters) >= majorityOf({ ...set, voters })) return voters;
+    }
+    const added = current.find(([region]) => voterIn(set, region) === undefined && !this.#isEvictedElsewhere(region));
+    return added === undefined ? null : admit(...added, false);
+  }
+
+  /** The set that an operator forces: it counts every voter as it is now, without a majority and without catching up. */
+  forced(region: RegionId, isVoting: boolean): VoterSet {
+    const { set } = this;
+    const before =
+      set.version > 0 ? set.voters.map((one) => one.region) : this.otherRegions.filter((one) => !this.#isEvicted(one));
+    const regions = new Set([...before, this.#turn.options.region, region]);
+    if (!isVoting) regions.delete(region);
+    const newest = Math.max(1, set.version, ...Array.from(this.others().values(), (record) => record.set.version));
+    return { version: newest + 1, voters: this.#asFounders([...regions], set.voters) };
+  }
+
+  status(): VotersAnswer {
+    const { own, set } = this;
+    const { region: self, timing } = this.#turn.options;
+    const counts = ({ region, since }: Voter): boolean => {
+      const record = region === self ? own : this.#received.get(region)?.record;
+      return record === undefined ? since === 0 : isCounting(region, record, set);
+    };
+    const voters = set.voters.map((voter) => ({ region: voter.region, counts: counts(voter) }));
+    const isAlone = set.version === 0 && this.otherRegions.length === 0;
+    return {
+      kind: 'voters',
+      version: set.version,
+      voters: isAlone ? [{ region: self, counts: true }] : voters,
+      mayVote: mayVote(self, own),
+      incarnation: own.incarnation,
+      lockTtlMsMax: timing.globalLockTtlMsMax,
+      pending: isAlone ? null : this.#pending(voters),
+    };
+  }
+
+  #pending(voters: VotersAnswer['voters']): string | null {
+    const { set } = this;
+    if (this.hasOldNode) return 'a node of this region runs version 0.2';
+    if (set.version === 0)
+      return `all regions must agree on the first voters; waiting for ${this.dissenters(this.founders()).join(', ') || 'a commit'}`;
+    const self = this.#turn.options.region;
+    const evicted = voters.find(({ region }) => this.#isEvicted(region))?.region;
+    const added = [self, ...this.otherRegions].find((one) => !this.#isEvicted(one) && voterIn(set, one) === undefined);
+    const lagging = voters.find(({ counts }) => !counts)?.region;
+    const others = this.others();
+    const reachable = this.#workingCount(set.voters);
+    const obstacle =
+      reachable < majorityOf(set)
+        ? `this needs ${majorityOf(set)} of ${voters.length} voters, and ${reachable} can take part`
+        : 'changes are at least timing.globalLockTtlMsMax apart';
+    if (evicted !== undefined) return `${evicted} is evicted but still votes: ${obstacle}`;
+    if (lagging !== undefined) return `${lagging} does not count until it has been admitted and has caught up`;
+    if (added === undefined) return null;
+    if (added === self || others.has(added)) return `${added} does not vote yet: ${obstacle}`;
+    return `${added} does not vote yet: it ${this.isOld(added) ? 'runs version 0.2' : 'is not connected'}`;
+  }
+
+  /** How many of these voters are reachable and count. */
+  #workingCount(voters: readonly Voter[]): number {
+    const records = this.others().set(this.#turn.options.region, this.own);
+    return [...records].filter(([region, record]) => isCounting(region, record, { ...this.set, voters })).length;
+  }
+
+  /** Leaves out a region whose incarnation is neither reported nor in `known`. */
+  #asFounders(regions: readonly RegionId[], known: readonly Voter[]): Voter[] {
+    return regions.toSorted(compareText).flatMap((region) => {
+      const incarnation = this.incarnationOf(region) ?? known.find((one) => one.region === region)?.incarnation;
+      return incarnation === undefined ? [] : [{ region, incarnation, since: 0, isRebuilt: false }];
+    });
+  }
+
+  #isEvicted(region: RegionId): boolean {
+    return this.first.state.header.regions.get(region)?.evicted === true;
+  }
+
+  /** A voter that has evicted the region would remove it again at once. */
+  #isEvictedElsewhere(region: RegionId): boolean {
+    const { heard } = this.first.links;
+    return this.set.voters.some(
+      (voter) =>
+        heard.isFresh(voter.region) &&
+        heard.of(voter.region)?.heartbeat.regions.some((one) => one.region === region && one.evicted),
+    );
+  }
+}

@@ -1,0 +1,52 @@
+import type { PartitionCore } from '../group/core.ts';
+import type { Command } from '../state/command.ts';
+import { isUpkeepDue } from '../state/history/trimming.ts';
+
+const retryMs = 1_000;
+const backlogPauseMs = 10;
+
+/** The leader's part of a partition's history: it follows partition 0 in switching history on and off, and drives trimming. */
+export class HistoryUpkeep {
+  readonly #partition: PartitionCore;
+  readonly #propose: (command: Command) => boolean;
+  #nextMs = Number.NEGATIVE_INFINITY;
+  /** Of the last switch that was proposed. A newer one does not wait for `#nextMs`. */
+  #generation = 0;
+
+  constructor(partition: PartitionCore, propose: (command: Command) => boolean) {
+    this.#partition = partition;
+    this.#propose = propose;
+  }
+
+  /** Runs before the leader proposes a turn's writes, so that a new region records its first ones. */
+  proposeIfDue(): void {
+    const { monoMs } = this.#partition.turn.now;
+    const command = this.#due();
+    if (command === null) return;
+    const generation = command.kind === 'historySwitch' ? command.generation : this.#generation;
+    if ((monoMs < this.#nextMs && generation === this.#generation) || !this.#propose(command)) return;
+    this.#nextMs = monoMs + retryMs;
+    this.#generation = generation;
+  }
+
+  /** A command was applied. A backlog continues after a pause that is left to clients; chunks that expire meanwhile wait longer. */
+  applied(): void {
+    const { state, turn } = this.#partition;
+    const horizonMs = state.header.clusterMs - turn.options.limits.historyAgeMs;
+    if (isUpkeepDue(state.header.history, horizonMs)) this.#nextMs = turn.now.monoMs + backlogPauseMs;
+  }
+
+  #due(): Command | null {
+    const { state, turn, clusterTime } = this.#partition;
+    const facts = state.header.history;
+    const wanted = turn.regionHistory();
+    if (facts.generation === 0 && wanted.generation === 0 && !turn.wantsHistory) return null;
+    const { historyAgeMs: ageMs, historyBytesMax } = turn.options.limits;
+    const bytesMax = Math.floor(historyBytesMax / (state.header.split.modulus || turn.slices.roots));
+    if (wanted.generation > facts.generation)
+      return { kind: 'historySwitch', generation: wanted.generation, isEnabled: wanted.isEnabled, bytesMax };
+    if (facts.generation === 0) return { kind: 'historySwitch', generation: 1, isEnabled: true, bytesMax };
+    const isDue = facts.bytesMax !== bytesMax || isUpkeepDue(facts, clusterTime.at(turn.now.monoMs) - ageMs);
+    return isDue ? { kind: 'historyUpkeep', ageMs, bytesMax } : null;
+  }
+}

@@ -1,0 +1,257 @@
+import { Fifo } from '@skerry/base';
+import { creditDefault, ShedPolicy } from '@skerry/protocol';
+import { ConcurrencyLimit } from './concurrency-limit.ts';
+
+/** The part of a request's record that admission control uses. */
+export interface Admitted<R extends Admitted<R>> {
+  flow: Flow<R> | null;
+  /** A `parked` request waits for other regions. Like a `stalled` one, it counts against neither the limit nor the credit. */
+  phase: 'queued' | 'started' | 'stalled' | 'parked' | 'done';
+  /** The request started in the reserve for light clients, outside the limit. */
+  isInReserve: boolean;
+  readonly arrivedMs: number;
+  startedMs: number;
+  /** How many requests had left the queue's service when this one started. */
+  finishedBefore: number;
+  /** The timeout, or null if the request must not be rejected. */
+  readonly rejectAfterMs: number | null;
+}
+
+/** The requests of one client in one queue. */
+export class Flow<R extends Admitted<R>> {
+  readonly queue: AdmissionQueue<R>;
+  readonly onCredit: (requests: number) => void;
+  readonly waiting: Set<R> = new Set();
+  started = 0;
+  stalled = 0;
+  /** The last period in which the client counted as busy. */
+  busyPeriod = -1;
+  credit: number = creditDefault;
+
+  constructor(queue: AdmissionQueue<R>, onCredit: (requests: number) => void) {
+    this.queue = queue;
+    this.onCredit = onCredit;
+  }
+}
+
+export interface AdmissionHost<R> {
+  nowMs(): number;
+  later(delayMs: number, run: () => void): void;
+  /** True if more than one client has used the node recently. */
+  isShared(nowMs: number): boolean;
+  start(request: R, nowMs: number): void;
+  reject(request: R, nowMs: number): void;
+}
+
+const tickMs = 50;
+const ticksPerPeriod = 5;
+/** A request that takes longer waits for a quorum or a lock. It is no load, and stops counting against the limit. */
+const stalledMs = 500;
+/** A client with at most this many open requests is light. Light clients share a reserve beyond the limit, so they rarely wait. */
+const lightMax = 8;
+const lightReserve = 64;
+/** A client may send more than its share, so that the node has work ready when a batch completes. */
+const creditPerShare = 1.5;
+const creditMin = 2 * lightMax;
+
+/**
+ * The admit stage for one partition, or for quorum-less writes. Requests beyond the concurrency limit wait here, in order within each
+ * client and round-robin between clients. Each client is granted an equal credit, which keeps the rest of its backlog on its own side.
+ */
+export class AdmissionQueue<R extends Admitted<R>> {
+  readonly #host: AdmissionHost<R>;
+  readonly #limit = new ConcurrencyLimit();
+  readonly #policy = new ShedPolicy();
+  /** The flows that have waiting requests, next in turn first. */
+  readonly #backlog = new Set<Flow<R>>();
+  /** Started requests, oldest first. Finished ones leave when they reach the front. */
+  readonly #started = new Fifo<R>();
+  #startedCount = 0;
+  #reserveCount = 0;
+  #finishedCount = 0;
+  #waitingCount = 0;
+  /** The highest number of started and waiting requests since the last tick, and in the tick before. */
+  #demand = 0;
+  #demandBefore = 0;
+  #ticks = 0;
+  /** The number of busy clients in this period and in the one before. */
+  #busy = 0;
+  #busyBefore = 0;
+  #isTicking = false;
+  #isDrainDue = false;
+
+  constructor(host: AdmissionHost<R>) {
+    this.#host = host;
+  }
+
+  get waitingCount(): number {
+    return this.#waitingCount;
+  }
+
+  add(request: R, flow: Flow<R>): void {
+    request.flow = flow;
+    this.#demand = Math.max(this.#demand, this.#startedCount + this.#waitingCount + 1);
+    if (!this.#isTicking) this.#scheduleTick();
+    const isLight = flow.started + flow.waiting.size < lightMax;
+    const period = Math.floor(this.#ticks / ticksPerPeriod);
+    if (!isLight && flow.busyPeriod !== period) {
+      flow.busyPeriod = period;
+      this.#busy++;
+    }
+    if (this.#backlog.size === 0 && this.#room > 0) return this.#start(request, flow, request.arrivedMs);
+    // With many clients in line, the reserve would let a few of them overtake the others again and again.
+    if (isLight && flow.waiting.size === 0 && this.#reserveCount + this.#backlog.size < lightReserve) {
+      request.isInReserve = true;
+      this.#reserveCount++;
+      return this.#start(request, flow, request.arrivedMs);
+    }
+    request.phase = 'queued';
+    flow.waiting.add(request);
+    this.#waitingCount++;
+    this.#backlog.add(flow);
+    this.#policy.arrived();
+  }
+
+  /** `respondedMs` is null if the request was canceled or failed, which says nothing about the load. */
+  remove(request: R, flow: Flow<R>, respondedMs: number | null): void {
+    const { phase } = request;
+    if (phase === 'queued') this.#dequeue(request, flow);
+    else if (phase === 'stalled' || phase === 'parked') flow.stalled--;
+    else if (phase === 'started') this.#release(request, flow);
+    request.phase = 'done';
+    while (this.#started.peek()?.phase === 'done') this.#started.shift();
+    if (respondedMs === null) return;
+    if (phase !== 'parked') this.#sample(request, respondedMs);
+    this.#grant(flow);
+  }
+
+  /** `servedMs` is null if the node has not served the request yet. The wait that follows says nothing about the load. */
+  park(request: R, flow: Flow<R>, servedMs: number | null): void {
+    const { phase } = request;
+    if (phase !== 'started' && phase !== 'stalled') return;
+    request.phase = 'parked';
+    if (phase === 'started') {
+      flow.stalled++;
+      this.#release(request, flow);
+    }
+    if (servedMs !== null) this.#sample(request, servedMs);
+    this.#grant(flow);
+  }
+
+  #sample(request: R, respondedMs: number): void {
+    const serviceMs = respondedMs - request.startedMs;
+    this.#policy.responded(serviceMs);
+    this.#limit.sample(serviceMs, {
+      overlapping: this.#finishedCount + this.#startedCount - request.finishedBefore,
+      busyClients: this.#busyClients,
+      isShared: this.#host.isShared(respondedMs),
+      isReached:
+        Math.max(this.#demand, this.#demandBefore, this.#startedCount + this.#waitingCount) >= this.#limit.value,
+    });
+  }
+
+  get #room(): number {
+    return this.#limit.value - this.#startedCount + this.#reserveCount;
+  }
+
+  get #busyClients(): number {
+    return Math.max(1, this.#busy, this.#busyBefore, this.#backlog.size);
+  }
+
+  #start(request: R, flow: Flow<R>, nowMs: number): void {
+    request.phase = 'started';
+    request.startedMs = nowMs;
+    request.finishedBefore = this.#finishedCount;
+    flow.started++;
+    this.#startedCount++;
+    this.#started.push(request);
+    this.#host.start(request, nowMs);
+  }
+
+  #release(request: R, flow: Flow<R>): void {
+    if (request.isInReserve) this.#reserveCount--;
+    flow.started--;
+    this.#startedCount--;
+    this.#finishedCount++;
+    if (this.#backlog.size === 0 || this.#isDrainDue) return;
+    // The responses of this turn leave first, and free all their slots.
+    this.#isDrainDue = true;
+    this.#host.later(0, this.#drain);
+  }
+
+  #dequeue(request: R, flow: Flow<R>): void {
+    request.phase = 'done';
+    flow.waiting.delete(request);
+    this.#waitingCount--;
+    if (flow.waiting.size === 0) this.#backlog.delete(flow);
+  }
+
+  #grant(flow: Flow<R>): void {
+    const share = Math.max(creditMin, Math.ceil((creditPerShare * this.#limit.value) / this.#busyClients));
+    const credit = share + flow.stalled;
+    if (Math.abs(credit - flow.credit) < share / 8) return;
+    flow.credit = credit;
+    flow.onCredit(credit);
+  }
+
+  readonly #drain = (): void => {
+    this.#isDrainDue = false;
+    const nowMs = this.#host.nowMs();
+    this.#policy.update(nowMs);
+    // A flow that is added again is visited again, after the others.
+    for (const flow of this.#backlog) {
+      if (this.#room <= 0) return;
+      let quantum = Math.ceil(this.#room / this.#backlog.size);
+      for (const request of flow.waiting) {
+        if (this.#rejectIfLate(request, flow, nowMs)) continue;
+        this.#dequeue(request, flow);
+        this.#policy.served();
+        this.#start(request, flow, nowMs);
+        if (--quantum === 0) break;
+      }
+      if (this.#backlog.delete(flow)) this.#backlog.add(flow);
+    }
+  };
+
+  #rejectIfLate(request: R, flow: Flow<R>, nowMs: number): boolean {
+    const { rejectAfterMs, arrivedMs } = request;
+    if (rejectAfterMs === null || !this.#policy.rejects(nowMs - arrivedMs, rejectAfterMs)) return false;
+    this.#dequeue(request, flow);
+    this.#host.reject(request, nowMs);
+    return true;
+  }
+
+  #scheduleTick(): void {
+    this.#isTicking = true;
+    this.#host.later(tickMs, this.#tick);
+  }
+
+  readonly #tick = (): void => {
+    const nowMs = this.#host.nowMs();
+    this.#releaseStalled(nowMs);
+    for (const flow of this.#backlog) for (const request of flow.waiting) this.#rejectIfLate(request, flow, nowMs);
+    this.#drain();
+    if (++this.#ticks % ticksPerPeriod === 0) {
+      this.#busyBefore = this.#busy;
+      this.#busy = 0;
+    }
+    const isDecaying = this.#demand < this.#limit.value / 2 && this.#limit.decay();
+    this.#demandBefore = this.#demand;
+    this.#demand = this.#startedCount + this.#waitingCount;
+    this.#isTicking = false;
+    if (isDecaying || this.#demand + this.#busy + this.#busyBefore > 0) this.#scheduleTick();
+  };
+
+  #releaseStalled(nowMs: number): void {
+    for (let request = this.#started.peek(); request !== undefined; request = this.#started.peek()) {
+      const { flow, phase, startedMs } = request;
+      if (phase === 'started' && nowMs - startedMs < stalledMs) return;
+      this.#started.shift();
+      if (phase !== 'started' || flow === null) continue;
+      request.phase = 'stalled';
+      flow.stalled++;
+      this.#release(request, flow);
+      this.#grant(flow);
+    }
+  }
+}

@@ -1,0 +1,233 @@
+import { partitionOf, type Operation } from '@skerry/protocol';
+import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
+import { describe, expect, it } from 'vitest';
+import { anyone } from '../access/table.ts';
+import { RequestSource } from '../open-request.ts';
+import { OpenRequests, rejection } from '../requests.ts';
+
+const partitionCount = 2;
+const keyIn = (partition: number): string => ['a', 'b', 'c', 'd'].find((key) => partitionOf(key, 2) === partition)!;
+const set = (key = keyIn(0), consistent = true): Operation => ({
+  kind: 'set',
+  key,
+  value: new Uint8Array(),
+  consistent,
+});
+const applied: NodeAnswer = { kind: 'key', valid: true, timeout: false, value: null, version: '1', outcome: 'applied' };
+
+/** A node in virtual time. Its replica completes `perMs` requests per millisecond in order, each at least `baseMs` after its start. */
+class Node {
+  nowMs = 0;
+  perMs = 2;
+  baseMs = 2;
+  isStuck: (request: ClientRequest) => boolean = () => false;
+  readonly started: ClientRequest[] = [];
+  readonly requests: OpenRequests;
+  readonly #working: { readonly handle: RequestHandle; readonly sinceMs: number }[] = [];
+  #timers: { readonly dueMs: number; readonly run: () => void }[] = [];
+
+  constructor() {
+    const request = (handle: RequestHandle, started: ClientRequest): void => {
+      this.started.push(started);
+      if (!this.isStuck(started)) this.#working.push({ handle, sinceMs: this.nowMs });
+    };
+    const later = (delayMs: number, run: () => void): void =>
+      void this.#timers.push({ dueMs: this.nowMs + delayMs, run });
+    const target = { request, cancel: () => {}, watchReady: () => {} };
+    this.requests = new OpenRequests(target, { partitionCount, nowMs: () => this.nowMs, later });
+  }
+
+  get timerCount(): number {
+    return this.#timers.length;
+  }
+
+  run(ms: number, eachMs: () => void = () => {}): void {
+    for (let left = ms; left > 0; left--) {
+      this.nowMs++;
+      eachMs();
+      const ready = this.#working.slice(0, this.perMs).filter(({ sinceMs }) => sinceMs + this.baseMs <= this.nowMs);
+      this.requests.deliver(this.#working.splice(0, ready.length).map(({ handle }) => ({ handle, answer: applied })));
+      const due = this.#timers.filter(({ dueMs }) => dueMs <= this.nowMs);
+      this.#timers = this.#timers.filter(({ dueMs }) => dueMs > this.nowMs);
+      for (const { run } of due) run();
+    }
+  }
+}
+
+/** A connection that ignores its credit, as clients of 0.1 and 0.2 do. */
+class Client {
+  readonly source: RequestSource = new RequestSource(this, anyone);
+  readonly latenciesMs: number[] = [];
+  rejected = 0;
+  credit: number | null = null;
+  readonly #node: Node;
+  readonly #sentMs: number[] = [];
+
+  constructor(node: Node) {
+    this.#node = node;
+  }
+
+  send(count: number, timeoutMs: number | null = null, operation: Operation = set()): void {
+    const { nowMs, requests } = this.#node;
+    for (let left = count; left > 0; left--)
+      requests.submit(
+        this.source,
+        { kind: 'request', requestId: this.#sentMs.push(nowMs) - 1, operation, timeoutMs },
+        nowMs,
+      );
+  }
+
+  /** Sends as many blocking requests as it takes to have `count` open. */
+  keepOpen(count: number): void {
+    this.send(count - this.source.open.size);
+  }
+
+  onAnswer(tag: number, answer: NodeAnswer): void {
+    if (answer === rejection) this.rejected++;
+    else this.latenciesMs.push(this.#node.nowMs - this.#sentMs[tag]!);
+  }
+
+  onCredit(_queue: number, requests: number): void {
+    this.credit = requests;
+  }
+}
+
+describe('a node with more requests than it can serve', () => {
+  it('gives each client the same throughput and credit, however many requests it sends', () => {
+    const node = new Node();
+    const [small, large] = [new Client(node), new Client(node)];
+    node.run(3_000, () => {
+      large.keepOpen(1_000);
+      small.keepOpen(200);
+    });
+    expect(small.latenciesMs.length + large.latenciesMs.length).toBeGreaterThan(5_900);
+    expect(small.latenciesMs.length / large.latenciesMs.length).toBeGreaterThan(0.9);
+    expect(small.credit! / large.credit!).toBeCloseTo(1, 0);
+    expect(large.credit).toBeLessThan(200);
+  });
+
+  it('delays a light client by little', () => {
+    const node = new Node();
+    const [loud, light] = [new Client(node), new Client(node)];
+    node.run(3_000, () => {
+      loud.keepOpen(1_000);
+      if (node.nowMs % 10 === 0) light.send(1);
+    });
+    expect(Math.max(...light.latenciesMs)).toBeLessThan(70);
+  });
+
+  it('does not hold back a lone client whose requests delay each other by less than 100 ms', () => {
+    const node = new Node();
+    const client = new Client(node);
+    node.run(2_000, () => client.keepOpen(150));
+    expect(node.requests.queuedCount).toBe(0);
+  });
+
+  it('starves no client among thousands of light ones', () => {
+    const node = new Node();
+    const clients = Array.from({ length: 1_000 }, () => new Client(node));
+    node.run(2_000, () => clients.forEach((client) => client.keepOpen(1)));
+    expect(Math.min(...clients.map(({ latenciesMs }) => latenciesMs.length))).toBeGreaterThanOrEqual(3);
+  });
+
+  it('rejects the non-blocking excess early, keeps its throughput, and counts what it rejects', () => {
+    const node = new Node();
+    const client = new Client(node);
+    node.run(3_000, () => client.send(8, 1_000));
+    expect(client.latenciesMs.length).toBeGreaterThan(5_900);
+    expect(Math.max(...client.latenciesMs)).toBeLessThan(400);
+    expect(client.source.open.size).toBeLessThan(1_000);
+    expect(node.requests.rejections.get('node')).toBe(client.rejected);
+    expect(node.started.length + client.rejected + node.requests.queuedCount).toBe(24_000);
+  });
+
+  it('serves a burst that fits its timeout, and passes on only the time that is left', () => {
+    const node = new Node();
+    const client = new Client(node);
+    client.send(1_500, 1_000);
+    node.run(1_000);
+    expect([client.latenciesMs.length, client.rejected]).toEqual([1_500, 0]);
+    expect(node.started.at(-1)?.timeoutMs).toBeLessThan(400);
+  });
+
+  it('rejects no blocking request, keeps their order, and then needs no timer', () => {
+    const node = new Node();
+    const client = new Client(node);
+    const keys = Array.from({ length: 3_000 }, (_, index) => `k${index}`).filter((key) => partitionOf(key, 2) === 0);
+    for (const key of keys) client.send(1, null, set(key));
+    node.run(4_000);
+    expect(node.started.map(({ operation }) => 'key' in operation && operation.key)).toEqual(keys);
+    expect([client.latenciesMs.length, node.requests.count, node.timerCount]).toEqual([keys.length, 0, 0]);
+  });
+
+  it('starts lease renewals and local reads immediately', () => {
+    const node = new Node();
+    const client = new Client(node);
+    client.send(500);
+    const before = node.started.length;
+    client.send(1, null, { kind: 'leaseKeepAlive', key: keyIn(0), lease: 'l' });
+    client.send(1, null, { kind: 'get', key: keyIn(0), consistent: false });
+    expect(before).toBeLessThan(100);
+    expect(node.started.slice(before).map(({ operation }) => operation.kind)).toEqual(['leaseKeepAlive', 'get']);
+  });
+
+  it('counts all HTTP requests of one caller as one client', () => {
+    const node = new Node();
+    for (let count = 0; count < 500; count++) node.requests.ask({ operation: set(), timeoutMs: null }, anyone);
+    expect(node.started).toHaveLength(32);
+  });
+
+  it('never starts a request that was canceled while it waited', () => {
+    const node = new Node();
+    new Client(node).send(100);
+    const client = new Client(node);
+    client.send(20);
+    const before = node.started.length;
+    for (const { handle } of client.source.open.all()) node.requests.cancel(handle);
+    node.run(1_000);
+    expect(node.started.length).toBe(before + 100 - 32);
+  });
+});
+
+describe('a partition without a quorum', () => {
+  it('delays neither other partitions nor quorum-less writes, and does not use up the credit', () => {
+    const node = new Node();
+    node.isStuck = ({ operation }) =>
+      'consistent' in operation && operation.consistent && 'key' in operation && operation.key === keyIn(0);
+    const client = new Client(node);
+    client.send(500);
+    client.send(50, null, set(keyIn(1)));
+    client.send(50, null, set(keyIn(0), false));
+    node.run(100);
+    expect(client.latenciesMs).toHaveLength(100);
+    node.run(3_000);
+    expect(client.credit).toBeGreaterThan(node.started.length - 100);
+  });
+});
+
+describe('a node with a slow disk', () => {
+  it('does not mistake the delay for load', () => {
+    const node = new Node();
+    node.baseMs = 200;
+    const client = new Client(node);
+    node.run(10_000, () => client.keepOpen(300));
+    const before = client.latenciesMs.length;
+    node.run(2_000, () => client.keepOpen(300));
+    expect(client.latenciesMs.length - before).toBeGreaterThan(2_700);
+  });
+});
+
+describe('requests that wait for other regions', () => {
+  it('free their slots and their credit as soon as the replica parks them', () => {
+    const node = new Node();
+    node.isStuck = () => node.started.length <= 500;
+    const client = new Client(node);
+    client.send(501);
+    let handle = 0;
+    node.run(40, () => {
+      while (handle < Math.min(500, node.started.length)) node.requests.park([{ handle: ++handle, isServed: true }]);
+    });
+    expect(client.latenciesMs).toHaveLength(1);
+    expect(client.credit).toBeGreaterThan(500);
+  });
+});

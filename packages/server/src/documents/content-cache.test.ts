@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { ContentCache } from './content-cache.ts';
+
+test('readers share a load, and the least recently used content is dropped', async () => {
+  const cache = new ContentCache(2_600);
+  const loaded: number[] = [];
+  const read = (byte: number): Promise<string> =>
+    cache.get([Uint8Array.of(byte)], async () => String(loaded.push(byte) && byte).repeat(1_000));
+  expect(await Promise.all([read(1), read(1)])).toEqual(['1'.repeat(1_000), '1'.repeat(1_000)]);
+  for (const byte of [2, 1, 3, 1, 2]) await read(byte);
+  expect(loaded).toEqual([1, 2, 3, 2]);
+});
+
+test('a failed load is tried again', async () => {
+  const cache = new ContentCache(1_000);
+  await expect(cache.get([], () => Promise.reject(new Error('busy')))).rejects.toThrow('busy');
+  expect(await cache.get([], async () => '{}')).toBe('{}');
+});

@@ -1,0 +1,48 @@
+import { DecodeError } from '@skerry/base';
+import type { DocumentEngine } from '@skerry/crdt';
+import { contentText, parseContent } from './content.ts';
+import { DocumentError, type DocumentJob, type JobOutcome, type JobResults } from './jobs.ts';
+import { applyJsonPatch, applyMergePatch } from './patches.ts';
+
+/** Chunks are compressed, so their size does not limit what the node has to hold and send. */
+const contentCharactersMax = 16 * 2 ** 20;
+
+/** What a worker does with one job. It may take any amount of time and memory. */
+export function runJob(engine: DocumentEngine, job: DocumentJob): JobOutcome {
+  try {
+    return { kind: 'done', result: resultOf(engine, job) };
+  } catch (error) {
+    const cause = String(error);
+    if (error instanceof DocumentError) return { kind: 'rejected', code: error.code, detail: error.message };
+    // WebAssembly traps when it cannot get memory, and its state is undefined afterwards.
+    if (/RuntimeError|recursive use of an object|allocation failed/.test(cause)) return { kind: 'crashed', cause };
+    if (error instanceof DecodeError)
+      return { kind: 'rejected', code: 'WRONG_TYPE', detail: `the key's chunks cannot be loaded: ${error.message}` };
+    // The engine names the place of a value that a document cannot hold.
+    if (job.kind === 'patch' && (error instanceof TypeError || error instanceof RangeError))
+      return { kind: 'rejected', code: 'BAD_REQUEST', detail: error.message };
+    return { kind: 'crashed', cause };
+  }
+}
+
+function resultOf(engine: DocumentEngine, job: DocumentJob): JobResults[keyof JobResults] {
+  switch (job.kind) {
+    case 'read': {
+      const text = contentText(engine.read(job.chunks));
+      if (text.length <= contentCharactersMax) return text;
+      throw new DocumentError(
+        'LIMIT_EXCEEDED',
+        `the document has ${text.length} characters as JSON, the limit is ${contentCharactersMax}`,
+      );
+    }
+    case 'compact':
+      return engine.compact(job.chunks);
+    case 'patch': {
+      const patch = parseContent(job.patch);
+      const apply = job.format === 'mergePatch' ? applyMergePatch : applyJsonPatch;
+      const { change } = engine.change(job.chunks, job.actor, (draft) => apply(draft, patch));
+      // A patch without any operation still creates a missing document.
+      return change ?? (job.chunks.length === 0 ? engine.compact([]) : null);
+    }
+  }
+}

@@ -1,0 +1,86 @@
+import { fork, type ChildProcess } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import type { DocumentJob, JobOutcome, WorkerReport } from './jobs.ts';
+
+/** This path leads to the compiled worker from the sources as well, which tests run. */
+const entry = fileURLToPath(new URL('../../dist/documents/document-worker.js', import.meta.url));
+
+const startMsMax = 30_000;
+const mebibyte = 2 ** 20;
+const wasmPageBytes = 2 ** 16;
+const wasmPagesMax = 2 ** 16;
+
+export type WorkerOutcome = JobOutcome | { readonly kind: 'timedOut' };
+
+/**
+ * Runs one job at a time. It is a process and not a thread, because the limits of a thread do not cover WebAssembly's memory, and a
+ * failed allocation in a thread can abort the node.
+ */
+export class WorkerProcess {
+  readonly #child: ChildProcess;
+  readonly #growthBytesMax: number;
+  /** Resident memory after the start; null until then. */
+  #baseBytes: number | null = null;
+  #settle: ((outcome: WorkerOutcome) => void) | null = null;
+  #isAlive = true;
+  /** `done` once the worker accepts jobs. */
+  readonly started: Promise<WorkerOutcome>;
+
+  constructor(memoryBytesMax: number) {
+    const halfBytes = memoryBytesMax / 2;
+    this.#growthBytesMax = halfBytes / 2;
+    const { NODE_OPTIONS: _, ...env } = process.env;
+    this.#child = fork(entry, {
+      execArgv: [
+        `--max-old-space-size=${Math.ceil(halfBytes / mebibyte)}`,
+        `--wasm-max-mem-pages=${Math.min(Math.ceil(halfBytes / wasmPageBytes), wasmPagesMax)}`,
+      ],
+      env,
+      serialization: 'advanced',
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    });
+    this.#child.on('message', (report: WorkerReport) => this.#reported(report));
+    this.#child.on('error', (error) => this.#end({ kind: 'crashed', cause: error.message }));
+    this.#child.on('exit', (code, signal) => this.#end({ kind: 'crashed', cause: `exit with ${signal ?? code}` }));
+    this.started = this.#nextOutcome(startMsMax);
+  }
+
+  get isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  run(job: DocumentJob, limitMs: number): Promise<WorkerOutcome> {
+    const outcome = this.#nextOutcome(limitMs);
+    // A closed channel emits `error`.
+    this.#child.send(job);
+    return outcome;
+  }
+
+  stop(): void {
+    this.#end({ kind: 'crashed', cause: 'the worker was stopped' });
+  }
+
+  #nextOutcome(limitMs: number): Promise<WorkerOutcome> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => this.#end({ kind: 'timedOut' }), limitMs);
+      this.#settle = (outcome) => {
+        clearTimeout(timer);
+        this.#settle = null;
+        resolve(outcome);
+      };
+    });
+  }
+
+  #reported({ outcome, residentBytes }: WorkerReport): void {
+    this.#baseBytes ??= residentBytes;
+    // WebAssembly never returns memory, and what earlier jobs left behind must not count against a later one.
+    if (outcome.kind === 'crashed' || residentBytes - this.#baseBytes > this.#growthBytesMax) this.#end(outcome);
+    else this.#settle?.(outcome);
+  }
+
+  #end(outcome: WorkerOutcome): void {
+    if (this.#isAlive && this.#child.pid !== undefined) this.#child.kill('SIGKILL');
+    this.#isAlive = false;
+    this.#settle?.(outcome);
+  }
+}

@@ -1,0 +1,41 @@
+import { features } from '@skerry/replica';
+import { contactsOf, helloOf, type NodeServerParts } from '../node-parts.ts';
+import { BootstrapCheck, type BootstrapCheckEvents, type Contact } from '../peers/bootstrap-check.ts';
+import { cryptoRandom } from '../random.ts';
+import { lostFolder, noFounder, unmetVoters, type Absence } from './absence.ts';
+
+export type BootstrapEvents = Pick<BootstrapCheckEvents, 'agreed' | 'lost' | 'unknown'>;
+
+/** Starts the check of an empty data directory, and reports its progress through `reject`. `lostBy` is the result of an earlier start. */
+export function startBootstrapCheck(
+  parts: NodeServerParts,
+  events: BootstrapEvents,
+  { lostBy, reject }: { readonly lostBy: string | null; readonly reject: (absence: Absence) => void },
+): BootstrapCheck {
+  const { config } = parts;
+  const contacts = contactsOf(config);
+  const isVoter = ({ node }: Contact): boolean => config.bootstrap.includes(node);
+  if (lostBy !== null) reject(lostFolder(config, lostBy));
+  return new BootstrapCheck({
+    ...parts,
+    own: helloOf(parts),
+    features,
+    voters: contacts.filter(isVoter),
+    others: contacts.filter((contact) => !isVoter(contact)),
+    limits: config.peerLimits,
+    random: cryptoRandom(),
+    isLost: lostBy !== null,
+    events: {
+      agreed: events.agreed,
+      lost: (by) => {
+        reject(lostFolder(config, by));
+        events.lost(by);
+      },
+      unknown: (by) => {
+        if (!config.autoJoin) reject(noFounder(config.node, by));
+        events.unknown(by);
+      },
+      waits: (whom) => reject(unmetVoters(config.node, whom)),
+    },
+  });
+}

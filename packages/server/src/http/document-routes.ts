@@ -1,0 +1,216 @@
+import { createHash, randomBytes, randomInt } from 'node:crypto';
+import type { Idempotency, ValueChange } from '@skerry/protocol';
+import type { Answer, KeyAnswer, ValueView } from '@skerry/replica';
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import { DocumentWorkers } from '../documents/document-workers.ts';
+import { DocumentError, type Chunk, type DocumentJob, type JobResults, type PatchFormat } from '../documents/jobs.ts';
+import type { ClientLimits } from '../limits.ts';
+import type { Asking } from './asking.ts';
+import { expectAnswer, keyBody, requireInTime } from './bodies.ts';
+import { bodyText, readContentType } from './json.ts';
+import { countdown, pathRest, timeoutMsOf, type Parameters } from './parameters.ts';
+import { rejectPreconditions } from './preconditions.ts';
+import { HttpError } from './problem.ts';
+import { sendKnown, sendWritten } from './replies.ts';
+
+const prefix = '/v1/doc/';
+
+const patchFormats: ReadonlyMap<string, PatchFormat> = new Map([
+  ['application/merge-patch+json', 'mergePatch'],
+  ['application/json-patch+json', 'jsonPatch'],
+]);
+
+/** A patch compacts a document of so many chunks. The number is random, so that nodes rarely compact concurrently. */
+const compactChunks = { min: 32, max: 96 };
+const compactTimeoutMs = 5_000;
+
+type DocumentView = Extract<ValueView, { type: 'document' }>;
+
+/** A `PATCH` request, once the document has been read. */
+interface Patching {
+  readonly reply: FastifyReply;
+  readonly key: string;
+  readonly view: DocumentView | null;
+  readonly parameters: Parameters;
+  readonly idempotency: Idempotency | undefined;
+  /** What the read left of the timeout. The time in a worker has its own limit. */
+  readonly timeoutMs: number | null;
+}
+
+/** Documents as plain JSON. The node acts as a client would: it reads the chunks, runs Automerge, and writes the change. */
+export class DocumentRoutes {
+  readonly #asking: Asking;
+  readonly #workers: DocumentWorkers;
+  /** Keys that an open request compacts. Concurrent compactions would each store a whole copy of the document. */
+  readonly #compacting = new Set<string>();
+
+  constructor(app: FastifyInstance, asking: Asking, limits: ClientLimits) {
+    this.#asking = asking;
+    this.#workers = new DocumentWorkers(limits);
+    app.get(`${prefix}*`, (_request, reply) => this.#get(reply));
+    app.patch(`${prefix}*`, { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) => this.#patch(reply));
+  }
+
+  stop(): void {
+    this.#workers.stop();
+  }
+
+  async #get(reply: FastifyReply): Promise<unknown> {
+    const key = pathRest(reply.request.url, prefix);
+    const parameters = this.#asking.parameters(reply, [
+      'consistent',
+      'blocking',
+      'timeout',
+      'r',
+      'maxStalenessMs',
+      'raw',
+    ]);
+    const { raw = false } = parameters;
+    const answer = await this.#asking.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
+    if (sendKnown(reply, answer, raw ? 'text' : 'json')) return reply;
+    const view = documentIn(answer);
+    if (raw && view === null) throw new HttpError('NOT_FOUND', 'the key does not exist');
+    const body = keyBody(answer, this.#asking.region);
+    try {
+      const content = view === null ? 'null' : await this.#workers.read(view).catch(throwAsProblem);
+      // The content stays text, so the node neither parses it nor rounds its integers.
+      return await reply
+        .type('application/json')
+        .send(raw ? content : `${JSON.stringify(body).slice(0, -1)},"content":${content}}`);
+    } catch (error) {
+      if (!(error instanceof HttpError)) throw error;
+      const { code, detail, retry } = error.problem;
+      reply.header('cache-control', 'no-store');
+      if (raw || retry !== 'no') reply.removeHeader('etag');
+      if (raw) throw error;
+      // An application that loads the chunks itself does not depend on the worker.
+      return { ...body, contentError: { code, detail } };
+    }
+  }
+
+  async #patch(reply: FastifyReply): Promise<unknown> {
+    const asking = this.#asking;
+    const key = pathRest(reply.request.url, prefix);
+    const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
+    rejectPreconditions(reply.request);
+    const given = readPatch(reply);
+    const idempotency = asking.idempotency(reply, key, true);
+    const leftMs = countdown(timeoutMsOf(parameters));
+    const read = await asking.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
+    const view = documentIn(read);
+    const patching = { reply, key, view, parameters, idempotency, timeoutMs: leftMs() };
+    const chunks = view?.chunks ?? [];
+    const compacts = chunks.length >= randomInt(compactChunks.min, compactChunks.max) && this.#mayCompact(patching);
+    let change: Chunk | null;
+    try {
+      change = await this.#run(reply, view, { kind: 'patch', chunks, ...given, actor: actorFor(chunks, idempotency) });
+    } catch (error) {
+      // A patch that an earlier attempt applied may no longer fit the document.
+      const earlier = error instanceof HttpError ? await this.#earlierAttempt(patching, 'lookup') : null;
+      if (earlier === null) throw error;
+      return sendWritten(reply, earlier, asking.region);
+    }
+    const written =
+      change === null ? await this.#unchanged(patching, read) : await this.#write(patching, change, compacts);
+    return sendWritten(reply, read.behind === undefined ? written : { ...written, behind: true }, asking.region);
+  }
+
+  async #write(patching: Patching, change: Chunk, compacts: boolean): Promise<KeyAnswer> {
+    const write = (): Promise<Answer> => this.#update(patching, { type: 'document', action: 'change', ...change });
+    if (compacts) await this.#compact(patching);
+    const answer = await write();
+    const isFull = answer.kind === 'error' && answer.code === 'LIMIT_EXCEEDED' && answer.ticket === undefined;
+    if (!isFull || compacts || !this.#mayCompact(patching)) return expectAnswer(answer, 'key');
+    await this.#compact(patching);
+    return expectAnswer(await write(), 'key');
+  }
+
+  async #unchanged(patching: Patching, { version }: KeyAnswer): Promise<KeyAnswer> {
+    const { reply, parameters, timeoutMs } = patching;
+    const earlier = await this.#earlierAttempt(patching, 'mark');
+    if (earlier !== null) return { ...earlier, version: earlier.version ?? version };
+    const answer = { kind: 'key', valid: true, timeout: false, value: null, version, outcome: 'applied' } as const;
+    if ((parameters.regions ?? 1) === 1) return answer;
+    // The write that made the patch needless may not have reached the other regions yet.
+    const { replicatedTo, timeout } = expectAnswer(
+      await this.#asking.read(reply, { kind: 'replicated' }, timeoutMs),
+      'replicated',
+    );
+    return { ...answer, replicatedTo, timeout };
+  }
+
+  /** The result that the region has for the request's idempotency key, or null. The empty change is never applied. */
+  async #earlierAttempt(patching: Patching, mode: 'lookup' | 'mark'): Promise<KeyAnswer | null> {
+    if (patching.idempotency === undefined) return null;
+    const nothing = { type: 'document', action: 'change', bytes: new Uint8Array(0), operations: 0 } as const;
+    const answer = expectAnswer(
+      await this.#update({ ...patching, idempotency: { ...patching.idempotency, mode } }, nothing),
+      'key',
+    );
+    requireInTime(answer);
+    return answer.outcome === 'refused' ? null : answer;
+  }
+
+  #mayCompact({ reply, key, view }: Patching): boolean {
+    if (view === null || view.chunks.length < 2 || this.#compacting.has(key) || reply.raw.destroyed) return false;
+    this.#compacting.add(key);
+    reply.raw.once('close', () => this.#compacting.delete(key));
+    return true;
+  }
+
+  /** The patch does not depend on the outcome, and a later one tries again. */
+  async #compact(patching: Patching): Promise<void> {
+    const { reply, view, timeoutMs } = patching;
+    if (view === null) return;
+    const compacted = await this.#run(reply, view, { kind: 'compact', chunks: view.chunks }).catch(() => null);
+    if (compacted === null) return;
+    await this.#update(
+      { ...patching, idempotency: undefined, timeoutMs: Math.min(timeoutMs ?? compactTimeoutMs, compactTimeoutMs) },
+      { type: 'document', action: 'compact', ...compacted, context: view.context },
+    );
+  }
+
+  #update({ reply, key, parameters, idempotency, timeoutMs }: Patching, change: ValueChange): Promise<Answer> {
+    const { consistent = true, w } = parameters;
+    const operation = { kind: 'update', key, change, consistent, ...(w === undefined ? {} : { w }) } as const;
+    return this.#asking.write(reply, operation, { key, timeoutMs, idempotency });
+  }
+
+  #run<Job extends DocumentJob>(
+    reply: FastifyReply,
+    view: DocumentView | null,
+    job: Job,
+  ): Promise<JobResults[Job['kind']]> {
+    const options = { operations: view?.operations ?? 0, isWanted: () => !reply.raw.destroyed };
+    return this.#workers.run(job, options).catch(throwAsProblem);
+  }
+}
+
+function throwAsProblem(error: unknown): never {
+  throw error instanceof DocumentError ? new HttpError(error.code, error.message, { definite: true }) : error;
+}
+
+function documentIn({ view }: KeyAnswer): DocumentView | null {
+  return view?.type === 'document' ? view : null;
+}
+
+function readPatch(reply: FastifyReply): { readonly format: PatchFormat; readonly patch: string } {
+  const { headers, body } = reply.request;
+  const { mediaType, charset } = readContentType(headers['content-type']);
+  const format = patchFormats.get(mediaType);
+  if (format !== undefined) return { format, patch: bodyText(body, charset) };
+  const mediaTypes = [...patchFormats.keys()];
+  reply.header('accept-patch', mediaTypes.join(', '));
+  throw new HttpError('UNSUPPORTED_MEDIA_TYPE', `the Content-Type must be ${mediaTypes.join(' or ')}`);
+}
+
+/**
+ * Two different changes under one actor and number would make the document unreadable, so each patch has its own actor. Attempts of one
+ * request on the same chunks share it: they make the same change, which Automerge applies once.
+ */
+function actorFor(chunks: readonly Uint8Array[], idempotency: Idempotency | undefined): string {
+  if (idempotency === undefined) return randomBytes(8).toString('hex');
+  const hash = createHash('sha256').update(idempotency.name + idempotency.fingerprint);
+  for (const chunk of chunks) hash.update(chunk);
+  return hash.digest('hex').slice(0, 16);
+}

@@ -1,0 +1,88 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { HttpRegion, type CallOptions, type HttpResult } from '../testing/http-region.ts';
+
+let region: HttpRegion;
+beforeAll(async () => {
+  region = await HttpRegion.start(['a'], { partitions: 1 });
+});
+afterAll(() => region.stop());
+
+function patch(path: string, body: object | string, { headers, ...options }: CallOptions = {}): Promise<HttpResult> {
+  const type = `application/${Array.isArray(body) ? 'json' : 'merge'}-patch+json`;
+  return region.call(`PATCH /v1/doc/${path}`, { ...options, body, headers: { 'content-type': type, ...headers } });
+}
+
+const contentOf = async (key: string): Promise<unknown> => (await region.call(`GET /v1/doc/${key}`)).body['content'];
+
+test('GET returns the content beside the chunks, or alone', async () => {
+  expect(await contentOf('d')).toBeNull();
+  expect((await region.call('GET /v1/doc/d?raw')).status).toBe(404);
+  const written = await patch('d', '{"n": 9007199254740993}');
+  const read = await region.call('GET /v1/doc/d');
+  expect(read.body).toMatchObject({ version: written.body['version'], view: { type: 'document', operations: 1 } });
+  expect(read.text).toContain('"content":{"n":9007199254740993}');
+  expect((await region.call('GET /v1/doc/d?raw')).text).toBe('{"n":9007199254740993}');
+  const headers = { 'if-none-match': read.headers.get('etag') ?? '' };
+  expect((await region.call('GET /v1/doc/d', { headers })).status).toBe(304);
+});
+
+test('an empty patch creates a missing document, and leaves an existing one unchanged', async () => {
+  const { version } = (await patch('empty', {})).body;
+  expect(await contentOf('empty')).toEqual({});
+  expect((await patch('empty', {})).body['version']).toBe(version);
+  await patch('empty', { a: 1 });
+  expect(await contentOf('empty')).toEqual({ a: 1 });
+});
+
+test('GET still returns chunks that cannot be loaded', async () => {
+  await region.call('POST /v1/doc/junk', { body: { change: 'AAAA', operations: 1 } });
+  const { status, body } = await region.call('GET /v1/doc/junk');
+  expect([status, body]).toMatchObject([200, { view: { chunks: ['AAAA'] }, contentError: { code: 'WRONG_TYPE' } }]);
+  expect((await region.call('GET /v1/doc/junk?raw')).status).toBe(409);
+});
+
+test('concurrent patches are all kept, and compact the document', async () => {
+  const writers = ['a', 'b', 'c', 'd'].map(async (name) => {
+    for (let i = 0; i < 26; i++) expect((await patch('many', { all: { [name + i]: i } })).status).toBe(200);
+  });
+  await Promise.all(writers);
+  const { content, view } = (await region.call('GET /v1/doc/many')).body as {
+    content: { all: object };
+    view: { chunks: string[] };
+  };
+  expect(Object.keys(content.all)).toHaveLength(104);
+  expect(view.chunks.length).toBeLessThan(104);
+});
+
+test.each(['true', 'false'])(
+  'a patch with an Idempotency-Key takes effect once with consistent=%s',
+  async (consistent) => {
+    const key = `once-${consistent}`;
+    await patch(key, { l: [], gone: 1 });
+    for (const operation of [
+      { op: 'add', path: '/l/-', value: 1 },
+      { op: 'remove', path: '/gone' },
+    ]) {
+      const headers = { 'idempotency-key': operation.op };
+      const send = (body: object): Promise<HttpResult> => patch(`${key}?consistent=${consistent}`, body, { headers });
+      for (const _ of [1, 2]) expect((await send([operation])).status).toBe(consistent === 'true' ? 200 : 202);
+      for (const other of [{}, { x: 1 }, [{ op: 'remove', path: '/x' }]]) expect((await send(other)).status).toBe(422);
+    }
+    expect(await contentOf(key)).toEqual({ l: [1] });
+  },
+);
+
+test('a patch that fails or has another type changes nothing', async () => {
+  const failed = await patch(
+    'none',
+    [
+      { op: 'add', path: '/a', value: 1 },
+      { op: 'test', path: '/a', value: 2 },
+    ],
+    { headers: { 'idempotency-key': 'k' } },
+  );
+  expect(failed.body).toMatchObject({ status: 409, code: 'PATCH_CONFLICT' });
+  const plain = await region.call('PATCH /v1/doc/none', { body: { a: 1 } });
+  expect([plain.status, plain.headers.get('accept-patch')]).toEqual([415, expect.stringContaining('merge-patch')]);
+  expect(await contentOf('none')).toBeNull();
+});

@@ -1,0 +1,222 @@
+import {
+  rollback,
+  type HistoryEntry,
+  type HttpChange,
+  type HttpHistoryResponse,
+  type HttpRollbackResponse,
+  type RollbackResult,
+  type RollbackRequest,
+} from '@skerry/protocol';
+import type { Answer, KeyAnswer } from '@skerry/replica';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { keysNamedBy } from '../access/decide.ts';
+import type { Asking } from './asking.ts';
+import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
+import { MultiStepRequest } from './multi-step.ts';
+import { countdown, pathRest, patienceOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
+import { preconditionOf } from './preconditions.ts';
+import { HttpError } from './problem.ts';
+import { sendWritten } from './replies.ts';
+
+export type RollbackLimits = RollbackRequest['limits'];
+
+/** What a rollback request names. */
+interface Target {
+  readonly scope: Pick<RollbackRequest, 'key' | 'prefix' | 'ifVersion'>;
+  readonly parameters: Parameters;
+}
+
+const listNames = ['since', 'limit', 'before', 'consistent', 'blocking', 'timeout'] as const;
+const rollbackNames = ['revision', 'time', 'dryRun', 'message', 'blocking', 'timeout'] as const;
+
+export function addHistoryRoutes(app: FastifyInstance, asking: Asking, limitsOf: () => RollbackLimits): void {
+  app.get('/v1/history/*', ({ url }, reply) => listChanges(asking, reply, pathRest(url, '/v1/history/')));
+  app.get('/v1/history', (_request, reply) => listChanges(asking, reply, null));
+  app.post('/v1/rollback/*', (_request, reply) =>
+    rollBack(asking, reply, { ...keyTarget(asking, reply), limits: limitsOf() }),
+  );
+  app.post('/v1/rollback', (_request, reply) =>
+    rollBack(asking, reply, { ...prefixTarget(asking, reply), limits: limitsOf() }),
+  );
+  app.post('/v1/purge/*', (request, reply) => purge(asking, request, reply));
+}
+
+/** With a null `key`, the query names a prefix. */
+async function listChanges(asking: Asking, reply: FastifyReply, key: string | null): Promise<HttpHistoryResponse> {
+  const parameters = readParameters(reply.request.url, key === null ? ['prefix', ...listNames] : listNames);
+  const { prefix = '', since, limit = 100, before, consistent = true } = parameters;
+  const operation = {
+    kind: 'history',
+    key: key ?? prefix,
+    prefix: key === null,
+    limit,
+    consistent,
+    ...(since !== undefined && { sinceMs: since }),
+    ...(before !== undefined && { before }),
+  } as const;
+  const answer = expectAnswer(await asking.list(reply, operation, patienceOf(parameters).timeoutMs), 'history');
+  requireInTime(answer);
+  const { entries, next, conflicts, behind } = answer;
+  return { entries: entries.map(changeBody), next, conflicts, ...(behind && { behind }), region: asking.region };
+}
+
+function changeBody(entry: HistoryEntry): HttpChange {
+  const { key, revision, partition, timeMs, region, author, message, value, version, deleted, purged, baseline } =
+    entry;
+  const time = new Date(timeMs).toISOString();
+  return {
+    key,
+    revision,
+    partition,
+    time,
+    region,
+    author,
+    message,
+    ...textOf(value),
+    version,
+    deleted,
+    purged,
+    baseline,
+  };
+}
+
+/** Responds as a `get` would have at `parameters.revision`. */
+export async function readAtRevision(
+  asking: Asking,
+  reply: FastifyReply,
+  { key, revision, parameters }: { readonly key: string; readonly revision: number; readonly parameters: Parameters },
+): Promise<KeyAnswer> {
+  const { consistent = true, r, maxStalenessMs } = parameters;
+  if (r !== undefined || maxStalenessMs !== undefined)
+    throw new HttpError('BAD_REQUEST', 'revision: cannot be combined with r or maxStalenessMs');
+  const operation = {
+    kind: 'range',
+    key,
+    prefix: false,
+    revision,
+    after: '',
+    limit: 1,
+    consistent,
+    changedOnly: false,
+  } as const;
+  const answer = expectAnswer(await asking.list(reply, operation, patienceOf(parameters).timeoutMs), 'range');
+  requireInTime(answer);
+  const { value = null, version = null, purged = false } = answer.entries[0] ?? {};
+  if (purged) throw new HttpError('HISTORY_TRIMMED', `the value at revision ${revision} was purged`);
+  return { kind: 'key', valid: true, timeout: false, value, version, ...(answer.behind && { behind: answer.behind }) };
+}
+
+function keyTarget(asking: Asking, reply: FastifyReply): Target {
+  const key = pathRest(reply.request.url, '/v1/rollback/');
+  const compare = preconditionOf(reply.request, key);
+  if (compare?.relation === '>')
+    throw new HttpError('BAD_REQUEST', 'If-Match must be one quoted version on a rollback');
+  const scope = { key, prefix: false, ...(compare && { ifVersion: compare.version }) };
+  return { scope, parameters: asking.parameters(reply, rollbackNames) };
+}
+
+function prefixTarget(asking: Asking, reply: FastifyReply): Target {
+  const parameters = asking.parameters(reply, ['prefix', 'all', 'atomic', ...rollbackNames]);
+  const { prefix, all = false, dryRun = false } = parameters;
+  if (prefix === undefined)
+    throw new HttpError('BAD_REQUEST', 'prefix: is required; for one key, use /v1/rollback/<key>');
+  // In a script, it is often a variable that is not set.
+  if (prefix === '' && !all && !dryRun)
+    throw new HttpError('BAD_REQUEST', 'prefix: is empty; to roll back every key, set all=true');
+  if (preconditionOf(reply.request, prefix) !== null)
+    throw new HttpError('BAD_REQUEST', 'If-Match and If-None-Match apply only to a single key');
+  return { scope: { key: prefix, prefix: true }, parameters };
+}
+
+async function rollBack(
+  asking: Asking,
+  reply: FastifyReply,
+  { scope, parameters, limits }: Target & { readonly limits: RollbackLimits },
+): Promise<HttpRollbackResponse> {
+  requireNoBody(reply.request);
+  const { revision, time, dryRun = false, atomic = true, message } = parameters;
+  const leftMs = countdown(timeoutMsOf(parameters));
+  const steps = dryRun ? null : new MultiStepRequest(asking, reply, { scope, leftMs, isRequired: true });
+  const earlier = (await steps?.lookup()) ?? null;
+  if (earlier !== null) {
+    if ((parameters.regions ?? 1) !== 1) {
+      const confirmed = expectAnswer(await asking.read(reply, { kind: 'replicated' }, leftMs()), 'replicated');
+      requireInTime({ ...confirmed, outcome: 'applied' });
+    }
+    return rollbackBody(repeatedRollback(earlier), asking.region);
+  }
+  // Undoing a key twice would redo it, so its one transaction carries the idempotency key. A prefix has a fixed goal, and can resume.
+  const idempotency = scope.prefix ? undefined : steps?.idempotency;
+  const answer = await rollback(
+    (operation) =>
+      operation.kind === 'txn'
+        ? asking.write(reply, operation, {
+            key: keysNamedBy(operation)[0] ?? scope.key,
+            timeoutMs: leftMs(),
+            idempotency,
+          })
+        : asking.read(reply, operation, leftMs()),
+    {
+      ...scope,
+      dryRun,
+      atomic,
+      limits,
+      ...(revision !== undefined && { revision }),
+      ...(time !== undefined && { timeMs: time }),
+      ...(message !== undefined && { message }),
+    },
+  );
+  if (answer.kind === 'error') throw problemOf(answer);
+  const body = rollbackBody(answer, asking.region);
+  if (scope.prefix || answer.applied === 0) await steps?.complete();
+  return body;
+}
+
+/** The changes of the earlier attempt are in the history, and this one makes none. */
+function repeatedRollback(earlier: Answer): RollbackResult {
+  const outcome = earlier.kind === 'txn' && !earlier.succeeded ? 'refused' : 'applied';
+  return { kind: 'rollback', outcome, atomic: true, applied: 0, changes: [], skipped: [], timeout: false };
+}
+
+function rollbackBody(answer: RollbackResult, region: string): HttpRollbackResponse {
+  const { outcome, atomic, applied, changes, skipped, refusedKey } = answer;
+  const refused = refusedKey === undefined ? 'a key' : JSON.stringify(refusedKey);
+  const progress = `${applied} of ${changes.length} keys were rolled back`;
+  if (outcome === 'refused')
+    throw new HttpError('PRECONDITION_FAILED', `${refused} no longer has the expected version; ${progress}`, {
+      definite: applied === 0,
+    });
+  if (outcome === 'notApplied' && applied > 0)
+    throw new HttpError('TIMEOUT', `${progress}; repeat the request for the rest`, { definite: false });
+  requireInTime(answer);
+  return {
+    outcome: outcome === 'planned' ? outcome : 'applied',
+    atomic,
+    applied,
+    changes: changes.map(({ key, from, to, version }) => {
+      const { texts, ...encoding } = textsOf([from ?? new Uint8Array(), to ?? new Uint8Array()]);
+      return { key, from: from && (texts[0] ?? ''), to: to && (texts[1] ?? ''), ...encoding, version };
+    }),
+    skipped,
+    region,
+  };
+}
+
+async function purge(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+  const key = pathRest(request.url, '/v1/purge/');
+  const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout']));
+  requireNoBody(request);
+  const idempotency = asking.idempotency(reply, key, true);
+  const answer = await asking.write(reply, { kind: 'purge', key }, { key, timeoutMs, idempotency });
+  const body = sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
+  // The purge has happened, so a read that fails, for example without read access, must not fail the request.
+  const query = { kind: 'history', key, prefix: false, limit: 1, consistent: false } as const;
+  const page = await asking.read(reply, query, timeoutMs).catch(() => null);
+  return page?.kind === 'history' && page.conflicts ? { ...body, conflicts: true } : body;
+}
+
+/** Ignoring `{"revision": 41}` or `{"dryRun": true}` would write something else than the caller asked for. */
+function requireNoBody({ body }: FastifyRequest): void {
+  if (Buffer.isBuffer(body) && !/^\s*(\{\s*\}\s*)?$/.test(body.toString('latin1')))
+    throw new HttpError('BAD_REQUEST', 'this request takes no body; pass its options in the query');
+}

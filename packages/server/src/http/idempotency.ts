@@ -1,0 +1,49 @@
+import { createHash } from 'node:crypto';
+import type { Idempotency } from '@skerry/protocol';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { tokenOf } from '../access/callers.ts';
+import { readQuery } from './parameters.ts';
+import { HttpError } from './problem.ts';
+
+export interface IdempotencyOptions {
+  /** What the write is about, usually its key. */
+  readonly target: string;
+  readonly keepMs: number;
+  /** Every node of the region supports idempotency keys. */
+  readonly isSupported: boolean;
+  /** Version 0.2 did not serve this request, so no existing application depends on the header being ignored. */
+  readonly isRequired: boolean;
+}
+
+/** These parameters change how a write is carried out and not what it does, so a retry may use other values. */
+const deliveryParameters: ReadonlySet<string> = new Set(['consistent', 'blocking', 'timeout', 'w', 'regions']);
+
+/** Translates the `Idempotency-Key` header; undefined if the write has none, or cannot use it. Throws {@link HttpError}. */
+export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions): Idempotency | undefined {
+  const { request } = reply;
+  const header = request.headers['idempotency-key'];
+  if (header === undefined) return undefined;
+  // The IETF draft quotes the value, and most applications do not.
+  const key = String(header).replace(/^"(.*)"$/, '$1');
+  if (key === '') throw new HttpError('BAD_REQUEST', 'Idempotency-Key is empty; send a unique value, such as a UUID');
+  const { target, keepMs, isSupported, isRequired } = options;
+  if (!isSupported && isRequired)
+    throw new HttpError('UPGRADE_FIRST', 'Idempotency-Key requires version 0.3 on all nodes of this region');
+  reply.header('skerry-idempotency', isSupported ? 'honored' : 'ignored');
+  if (!isSupported) return undefined;
+  const name = digest([tokenOf(request.headers), target, key]);
+  return { name, fingerprint: fingerprintOf(request), keepMs, mode: 'write' };
+}
+
+function fingerprintOf({ method, routeOptions, url, headers, body }: FastifyRequest): string {
+  const query = readQuery(url);
+  const names = Object.keys(query).filter((name) => !deliveryParameters.has(name));
+  const parameters = names.sort().map((name) => [name, query[name]]);
+  const request = [method, routeOptions.url, parameters, headers['if-match'], headers['if-none-match']];
+  return digest(request, Buffer.isBuffer(body) ? body : '');
+}
+
+/** 128 bits, in hexadecimal. */
+function digest(fields: readonly unknown[], rest: Buffer | '' = ''): string {
+  return createHash('sha256').update(JSON.stringify(fields)).update(rest).digest('hex').slice(0, 32);
+}

@@ -1,0 +1,138 @@
+import { randomBytes } from 'node:crypto';
+import { utf8Decode } from '@skerry/base';
+import { httpLeaseBodySchema, leaseHandlePattern, type HttpLeaseResponse } from '@skerry/protocol';
+import type { Answer, WriteOperation } from '@skerry/replica';
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { ClientLimits } from '../limits.ts';
+import type { Asking, WriteOptions } from './asking.ts';
+import { expectAnswer, requireInTime } from './bodies.ts';
+import { readJson } from './json.ts';
+import { countdown, pathRest, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
+import { HttpError } from './problem.ts';
+
+const prefix = '/v1/leases/';
+const renewSuffix = '/renew';
+/** The lease of a short TTL can expire between its grant and the write. */
+const ttlAttemptsMax = 3;
+/** An unused lease that is not revoked in this time expires by itself. */
+const cleanupMs = 1_000;
+
+type LeaseOperation = Extract<WriteOperation, { kind: 'leaseGrant' | 'leaseKeepAlive' | 'leaseRevoke' }>;
+type LeaseName = Pick<LeaseOperation, 'lease' | 'key'>;
+
+export function addLeaseRoutes(app: FastifyInstance, asking: Asking, limits: ClientLimits): void {
+  app.post('/v1/leases', { bodyLimit: limits.httpJsonBytesMax }, ({ headers, body }, reply) => {
+    const { key, ttlMs } = readJson(headers['content-type'], body, httpLeaseBodySchema);
+    // An application that retries must receive the same lease. The name depends on its token, so no other caller can predict it.
+    const idempotency = asking.idempotency(reply, key, true);
+    const lease = idempotency?.name ?? newLeaseId();
+    return send(asking, reply, { operation: { kind: 'leaseGrant', lease, key, ttlMs }, idempotency });
+  });
+  app.post(`${prefix}*`, { config: { endsIn: renewSuffix } }, ({ url }, reply) => {
+    const rest = pathRest(url, prefix);
+    if (!rest.endsWith(renewSuffix))
+      throw new HttpError('METHOD_NOT_ALLOWED', `POST is supported only on ${prefix}<lease>${renewSuffix}`);
+    return change(asking, reply, { kind: 'leaseKeepAlive', ...parseHandle(rest.slice(0, -renewSuffix.length)) });
+  });
+  app.delete(`${prefix}*`, { config: { isOneSegment: true } }, ({ url }, reply) => {
+    const rest = pathRest(url, prefix);
+    if (rest.endsWith(renewSuffix))
+      throw new HttpError('METHOD_NOT_ALLOWED', `DELETE is supported only on ${prefix}<lease>`);
+    return change(asking, reply, { kind: 'leaseRevoke', ...parseHandle(rest) });
+  });
+}
+
+function change(asking: Asking, reply: FastifyReply, operation: LeaseOperation): Promise<HttpLeaseResponse> {
+  return send(asking, reply, { operation, idempotency: asking.idempotency(reply, handleOf(operation), true) });
+}
+
+async function send(
+  asking: Asking,
+  reply: FastifyReply,
+  { operation, idempotency }: { readonly operation: LeaseOperation } & Pick<WriteOptions, 'idempotency'>,
+): Promise<HttpLeaseResponse> {
+  const timeoutMs = timeoutMsOf(readParameters(reply.request.url, ['blocking', 'timeout']));
+  const answer = expectAnswer(
+    await asking.write(reply, operation, { key: operation.key, timeoutMs, idempotency }),
+    'lease',
+  );
+  requireInTime(answer);
+  return { lease: handleOf(operation), ttlMs: answer.ttlMs, region: asking.region };
+}
+
+function newLeaseId(): string {
+  return randomBytes(16).toString('hex');
+}
+
+function handleOf({ lease, key }: LeaseName): string {
+  return `${lease}~${Buffer.from(key).toString('base64url')}`;
+}
+
+function parseHandle(handle: string): LeaseName {
+  const [, lease, encodedKey = ''] = leaseHandlePattern.exec(handle) ?? [];
+  const key = utf8Decode(Buffer.from(encodedKey, 'base64url'));
+  if (lease === undefined || key === null)
+    throw new HttpError('BAD_REQUEST', 'the lease is not valid; use the one that POST /v1/leases returned');
+  return { lease, key };
+}
+
+/** The ID of the lease that `key` is to be attached to. Throws {@link HttpError}. */
+export function leaseFor(asking: Asking, key: string, handle: string): string {
+  const granted = parseHandle(handle);
+  if (asking.partitionOf(granted.key) === asking.partitionOf(key)) return granted.lease;
+  throw new HttpError(
+    'CROSS_PARTITION',
+    `the lease was granted with ${JSON.stringify(granted.key)}, and ${JSON.stringify(key)} is in another partition; grant a lease with that key`,
+  );
+}
+
+/** Writes one key, attached to the lease that `?lease=` names, to a new one for `?ttl=`, or to none. */
+export async function writeWithLease(
+  asking: Asking,
+  reply: FastifyReply,
+  write: {
+    readonly key: string;
+    readonly parameters: Parameters;
+    readonly operation: (attached: { readonly lease?: string }) => WriteOperation;
+  },
+): Promise<Answer> {
+  const { key, parameters } = write;
+  const { lease: handle, ttl: ttlMs, consistent = true, message } = parameters;
+  const operation: typeof write.operation = (attached) => ({
+    ...write.operation(attached),
+    ...(message !== undefined && { message }),
+  });
+  const timeoutMs = timeoutMsOf(parameters);
+  const isLeased = handle !== undefined || ttlMs !== undefined;
+  if (isLeased && !consistent) throw new HttpError('BAD_REQUEST', 'ttl and lease require consistent=true');
+  if (handle !== undefined && ttlMs !== undefined)
+    throw new HttpError('BAD_REQUEST', 'ttl: cannot be combined with lease');
+  const idempotency = asking.idempotency(reply, key, isLeased);
+  if (ttlMs === undefined) {
+    const attached = handle === undefined ? {} : { lease: leaseFor(asking, key, handle) };
+    return asking.write(reply, operation(attached), { key, timeoutMs, idempotency });
+  }
+  const leftMs = countdown(timeoutMs);
+  for (let attempt = 0; attempt < ttlAttemptsMax; attempt++) {
+    const lease = newLeaseId();
+    requireGranted(await asking.write(reply, { kind: 'leaseGrant', lease, key, ttlMs }, { key, timeoutMs: leftMs() }));
+    const answer = await asking.write(reply, operation({ lease }), { key, timeoutMs: leftMs(), idempotency });
+    // A caller that polls for a lock would otherwise leave one empty lease per request.
+    if (isRefused(answer))
+      await asking.write(reply, { kind: 'leaseRevoke', lease, key }, { key, timeoutMs: cleanupMs });
+    if (answer.kind !== 'error' || answer.code !== 'LEASE_NOT_FOUND') return answer;
+  }
+  const detail = `outcome: notApplied; the ttl of ${ttlMs} ms ended before the write was committed, so use a longer one`;
+  throw new HttpError('TIMEOUT', detail, { definite: true });
+}
+
+function isRefused(answer: Answer): boolean {
+  if (answer.kind === 'txn') return answer.outcome === 'applied' && !answer.succeeded;
+  return answer.kind === 'key' && answer.outcome === 'refused';
+}
+
+/** The key has not been written yet, so the grant's ticket and an unknown outcome are of no concern to the caller. */
+function requireGranted(answer: Answer): void {
+  if (answer.kind === 'error') throw new HttpError(answer.code, answer.detail, { definite: true });
+  requireInTime({ timeout: expectAnswer(answer, 'lease').timeout });
+}

@@ -1,0 +1,56 @@
+import type { Idempotency } from '@skerry/protocol';
+import type { Answer } from '@skerry/replica';
+import type { FastifyReply } from 'fastify';
+import type { Asking } from './asking.ts';
+import { expectAnswer, requireInTime } from './bodies.ts';
+
+export interface MultiStepOptions {
+  /** The key or prefix that the request names. */
+  readonly scope: { readonly key: string; readonly prefix: boolean };
+  readonly leftMs: () => number | null;
+  /** Reject the request if the region cannot honor its idempotency key. */
+  readonly isRequired: boolean;
+}
+
+/**
+ * The idempotency key of a request that reads before it writes. A retry would read something else, so it first asks whether an earlier
+ * attempt has completed. Without an idempotency key, nothing is sent.
+ */
+export class MultiStepRequest {
+  readonly idempotency: Idempotency | undefined;
+  readonly #asking: Asking;
+  readonly #reply: FastifyReply;
+  readonly #leftMs: () => number | null;
+  /** Selects the partition that keeps the record. */
+  readonly #key: string;
+
+  constructor(asking: Asking, reply: FastifyReply, { scope, leftMs, isRequired }: MultiStepOptions) {
+    this.#asking = asking;
+    this.#reply = reply;
+    this.#leftMs = leftMs;
+    this.#key = scope.prefix && scope.key === '' ? '*' : scope.key;
+    this.idempotency = asking.idempotency(reply, scope.prefix ? `\0prefix/${scope.key}` : scope.key, isRequired);
+  }
+
+  /** The recorded result, or null if no attempt has completed. */
+  lookup(): Promise<Answer | null> {
+    return this.#send('lookup');
+  }
+
+  /** Records that the request has completed, unless one of its writes has done so. */
+  async complete(): Promise<void> {
+    await this.#send('mark');
+  }
+
+  /** The transaction only carries the idempotency key, and is never evaluated. */
+  async #send(mode: 'lookup' | 'mark'): Promise<Answer | null> {
+    if (this.idempotency === undefined) return null;
+    const key = this.#key;
+    const operation = { kind: 'txn', compares: [], then: [{ kind: 'get', key }], otherwise: [] } as const;
+    const options = { key, timeoutMs: this.#leftMs(), idempotency: { ...this.idempotency, mode } };
+    const given = await this.#asking.write(this.#reply, operation, options);
+    const answer = given.kind === 'txn' ? given : expectAnswer(given, 'key');
+    requireInTime(answer);
+    return answer.outcome === 'refused' ? null : answer;
+  }
+}

@@ -1,0 +1,48 @@
+import { httpTxnBodySchema, type HttpCondition, type HttpTxnOperation, type HttpTxnResponse } from '@skerry/protocol';
+import type { Compare, TxnOperation } from '@skerry/replica';
+import type { FastifyReply } from 'fastify';
+import { keysNamedBy } from '../access/decide.ts';
+import type { Asking } from './asking.ts';
+import { expectAnswer, requireInTime, txnBody } from './bodies.ts';
+import { bytesOf, readJson } from './json.ts';
+import { leaseFor } from './lease-routes.ts';
+import { timeoutMsOf } from './parameters.ts';
+import { rejectPreconditions } from './preconditions.ts';
+
+export async function runTransaction(asking: Asking, reply: FastifyReply): Promise<HttpTxnResponse> {
+  const { request } = reply;
+  const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout']));
+  rejectPreconditions(request);
+  const body = readJson(request.headers['content-type'], request.body, httpTxnBodySchema);
+  const branch = (operations: readonly HttpTxnOperation[] = []): TxnOperation[] =>
+    operations.map((one) => operationOf(asking, one));
+  const compares = (body.if ?? []).map(compareOf);
+  const operation = {
+    kind: 'txn',
+    compares,
+    then: branch(body.then),
+    otherwise: branch(body.else),
+    ...(body.message !== undefined && { message: body.message }),
+  } as const;
+  const [key = ''] = keysNamedBy(operation);
+  const idempotency = asking.idempotency(reply, key, true);
+  const answer = expectAnswer(await asking.write(reply, operation, { key, timeoutMs, idempotency }), 'txn');
+  requireInTime(answer);
+  return txnBody(answer, asking.region);
+}
+
+function compareOf(condition: HttpCondition): Compare {
+  const { key } = condition;
+  if ('version' in condition)
+    return { kind: 'version', key, relation: condition.relation ?? '=', version: condition.version };
+  const { value, encoding } = condition;
+  return { kind: 'value', key, equals: value === null ? null : bytesOf('value', value, encoding) };
+}
+
+function operationOf(asking: Asking, operation: HttpTxnOperation): TxnOperation {
+  if ('get' in operation) return { kind: 'get', key: operation.get };
+  if ('delete' in operation) return { kind: 'delete', key: operation.delete };
+  const { set: key, value, encoding, lease } = operation;
+  const attached = lease === undefined ? {} : { lease: leaseFor(asking, key, lease) };
+  return { kind: 'set', key, value: bytesOf('value', value, encoding), ...attached };
+}

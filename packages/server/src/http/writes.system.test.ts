@@ -1,0 +1,182 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpRegion } from '../testing/http-region.ts';
+import { until } from '../testing/until.ts';
+
+let region: HttpRegion;
+beforeAll(async () => {
+  region = await HttpRegion.start(['a', 'b', 'c'], { partitions: 2 });
+});
+afterAll(() => region.stop());
+
+const valueOf = async (key: string): Promise<unknown> => (await region.call(`GET /v1/kv/${key}`)).body['value'];
+const put = (key: string, body: string): Promise<unknown> => region.call(`PUT /v1/kv/${key}`, { body });
+const grant = async (key: string, ttlMs = 600_000): Promise<string> =>
+  String((await region.call('POST /v1/leases', { body: { key, ttlMs } })).body['lease']);
+
+describe('POST /v1/txn', () => {
+  test('runs one branch across partitions, and returns its results', async () => {
+    const keys = ['t/1', 't/2', 't/3', 't/4'];
+    const body = {
+      if: keys.map((key) => ({ key, version: null })),
+      then: keys.map((set) => ({ set, value: '/w==', encoding: 'base64' })),
+      else: [{ get: 't/1' }, { delete: 't/2' }],
+    };
+    const first = await region.call('POST /v1/txn', { body });
+    expect(first).toMatchObject({ status: 200, body: { succeeded: true, results: keys.map((key) => ({ key })) } });
+    expect(first.headers.get('skerry-session')).toMatch(/0:.*1:|1:.*0:/);
+    expect((await region.call('POST /v1/txn', { body, at: 'b' })).body).toMatchObject({
+      succeeded: false,
+      results: [
+        { key: 't/1', value: '/w==', encoding: 'base64' },
+        { key: 't/2', version: null },
+      ],
+    });
+    expect(await valueOf('t/2')).toBeNull();
+  });
+
+  test.each([
+    [{}, 'BAD_REQUEST', 'the transaction is empty'],
+    [{ then: [{ set: 'k', value: 1 }] }, 'BAD_REQUEST', 'then: 0: must be {"get": key}'],
+    [{ if: [{ key: 'k', version: '41' }] }, 'BAD_REQUEST', 'invalid version'],
+    [{ otherwise: [] }, 'UNKNOWN_FIELD', 'otherwise'],
+  ])('rejects %j', async (body, code, detail) => {
+    const response = await region.call('POST /v1/txn', { body });
+    expect(response.body).toMatchObject({ code, detail: expect.stringContaining(detail) });
+  });
+});
+
+describe('a lease', () => {
+  test('holds the keys of a put, a swap and a transaction until it is revoked', async () => {
+    const lease = await grant('l');
+    const attaches = [
+      () => region.call(`PUT /v1/kv/l?lease=${lease}`, { body: 'v' }),
+      () => region.call(`POST /v1/kv/l/swap?lease=${lease}`, { body: { oldValue: 'v', newValue: 'w' } }),
+      () => region.call('POST /v1/txn', { body: { then: [{ set: 'l', value: 'x', lease }] } }),
+    ];
+    for (const attach of attaches) expect((await attach()).status).toBe(200);
+    expect((await region.call(`POST /v1/leases/${lease}/renew`, { at: 'b' })).body).toMatchObject({
+      lease,
+      ttlMs: 600_000,
+    });
+    expect((await region.call(`DELETE /v1/leases/${lease}`, { at: 'c' })).body).toMatchObject({ ttlMs: 0 });
+    expect(await valueOf('l')).toBeNull();
+    expect((await region.call(`POST /v1/leases/${lease}/renew`)).body).toMatchObject({
+      status: 404,
+      code: 'LEASE_NOT_FOUND',
+    });
+  });
+
+  test('rejects a key of another partition by name', async () => {
+    const lease = await grant('l');
+    const codes = new Set<unknown>();
+    for (const key of 'abcdefgh') codes.add((await region.call(`PUT /v1/kv/${key}?lease=${lease}`)).body['code']);
+    expect(codes).toEqual(new Set([undefined, 'CROSS_PARTITION']));
+  });
+
+  test('made by ?ttl= deletes the key, unless a plain write has replaced it', async () => {
+    await region.call('PUT /v1/kv/kept?ttl=1500ms', { body: 'v' });
+    await put('kept', 'for good');
+    const headers = { 'if-none-match': '*' };
+    expect((await region.call('PUT /v1/kv/brief?ttl=2s&regions=1', { body: 'v', headers })).status).toBe(200);
+    expect((await region.call('PUT /v1/kv/kept?ttl=1h', { body: 'w', headers })).status).toBe(412);
+    await until('the key has expired', async () => (await valueOf('brief')) === null, 30_000);
+    expect(await valueOf('kept')).toBe('for good');
+  });
+
+  test.each(['ttl=0', 'ttl=1.5', 'ttl=400d', 'ttl=1s&consistent=false', 'ttl=1s&lease=a~aw', 'lease=a'])(
+    'rejects ?%s',
+    async (query) => {
+      expect((await region.call(`PUT /v1/kv/k?${query}`, { body: 'v' })).body['code']).toBe('BAD_REQUEST');
+    },
+  );
+});
+
+describe('Idempotency-Key', () => {
+  const once = (key: string): { headers: Record<string, string> } => ({ headers: { 'idempotency-key': key } });
+
+  test('counts once at any node, also if a retry is concurrent or needs no quorum', async () => {
+    const add = { body: { add: 1 }, ...once('one') };
+    const responses = await Promise.all(['a', 'b', 'c'].map((at) => region.call('POST /v1/counter/n', { ...add, at })));
+    responses.push(await region.call('POST /v1/counter/n?consistent=false&timeout=30000', add));
+    for (const { body, headers } of responses) {
+      expect(body).toMatchObject({ view: { total: '1' } });
+      expect(headers.get('skerry-idempotency')).toBe('honored');
+    }
+  });
+
+  test('is scoped to the token and the target key', async () => {
+    const token = await region.secure.token('other', [{ prefix: '', allow: ['read', 'write'] }]);
+    const add = { body: { add: 1 }, ...once('shared') };
+    await region.call('POST /v1/counter/s1', add);
+    expect((await region.call('POST /v1/counter/s2', add)).body).toMatchObject({ view: { total: '1' } });
+    expect((await region.call('POST /v1/counter/s1', { ...add, token })).body).toMatchObject({ view: { total: '2' } });
+  });
+
+  test.each([
+    ['PUT /v1/kv/r', 'other'],
+    ['PUT /v1/kv/r?ttl=1h', 'v'],
+    ['DELETE /v1/kv/r', undefined],
+    ['POST /v1/txn', { then: [{ delete: 'r' }] }],
+  ])('rejects %s with 422 after another write', async (request, body) => {
+    await region.call('PUT /v1/kv/r', { body: 'v', ...once('"reused"') });
+    const response = await region.call(request, { body, at: 'b', ...once('reused') });
+    expect(response.body).toMatchObject({ status: 422, code: 'IDEMPOTENCY_KEY_REUSED' });
+    expect(await valueOf('r')).toBe('v');
+  });
+
+  test.each([
+    ['PUT /v1/kv/w', 'first'],
+    ['PUT /v1/kv/w?ttl=1h', 'first'],
+    ['DELETE /v1/kv/w', undefined],
+    ['POST /v1/kv/w/swap', { oldValue: 'before', newValue: 'first' }],
+    ['POST /v1/txn', { if: [{ key: 'w', value: 'before' }], then: [{ set: 'w', value: 'first' }] }],
+    ['POST /v1/leases', { key: 'w', ttlMs: 600_000 }],
+  ])('makes a repeated %s return the first response and change nothing', async (request, body) => {
+    await put('w', 'before');
+    const first = await region.call(request, { body, ...once(request) });
+    await put('w', 'later');
+    const second = await region.call(request, { body, at: 'c', ...once(request) });
+    expect([second.status, second.body]).toEqual([200, first.body]);
+    expect(await valueOf('w')).toBe('later');
+  });
+
+  test('makes a repeated revocation succeed, and a repeated prefix deletion spare new keys', async () => {
+    const revoke = `DELETE /v1/leases/${await grant('l')}`;
+    for (const at of ['a', 'b']) expect((await region.call(revoke, { at, ...once('revoke') })).status).toBe(200);
+    await put('p/old', 'v');
+    expect((await region.call('DELETE /v1/kv?prefix=p/', once('clear'))).body['deleted']).toBe(1);
+    await put('p/new', 'v');
+    expect((await region.call('DELETE /v1/kv?prefix=p/', { at: 'b', ...once('clear') })).body['deleted']).toBe(0);
+    expect(await valueOf('p/new')).toBe('v');
+  });
+
+  test('keeps a repeated rollback from undoing itself or a later write', async () => {
+    // This waits for every partition, so that their histories have begun.
+    await region.call('GET /v1/history?prefix=h/');
+    const start = new Date();
+    await until('the clock to advance', () => Date.now() > start.getTime() + 1);
+    await put('h/k', 'first');
+    await region.call('POST /v1/txn', { body: { then: [{ set: 'h/k', value: 'second' }], message: 'why' } });
+    expect((await region.call('GET /v1/history/h/k?limit=1')).body).toMatchObject({ entries: [{ message: 'why' }] });
+    await Promise.all(['a', 'b'].map((at) => region.call('POST /v1/rollback/h/k', { at, ...once('undo') })));
+    const again = await region.call('POST /v1/rollback/h/k', { at: 'c', ...once('undo') });
+    expect([again.body, await valueOf('h/k')]).toMatchObject([{ outcome: 'applied', applied: 0 }, 'first']);
+    expect((await region.call('POST /v1/rollback/h/k?revision=1', once('undo'))).status).toBe(422);
+    const clear = `POST /v1/rollback?prefix=h/&time=${start.toISOString()}`;
+    expect((await region.call(clear, once('undo'))).body).toMatchObject({ applied: 1 });
+    await put('h/k', 'later');
+    expect((await region.call(clear, { at: 'b', ...once('undo') })).status).toBe(200);
+    expect(await valueOf('h/k')).toBe('later');
+  });
+
+  test('is reported as ignored while the region has a 0.2 node, and fails the requests that 0.2 did not serve', async () => {
+    const old = new FaceHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
+    const written = await old.call('PUT', '/v1/kv/k', { body: 'v', ...once('k') });
+    expect([written.status, written.headers['skerry-idempotency']]).toEqual([200, 'ignored']);
+    const txn = await old.call('POST', '/v1/txn', { body: { then: [{ delete: 'k' }] }, ...once('k') });
+    expect(txn.body).toMatchObject({ code: 'UPGRADE_FIRST' });
+    expect(old.asked.map(({ id }) => id?.idempotency)).toEqual([undefined]);
+    await old.face.terminate();
+  });
+});

@@ -1,0 +1,101 @@
+import type { NodeId, ReplicaId } from '@skerry/base';
+import type { DirectoryEntry } from '@skerry/replica';
+import type { Logger } from 'pino';
+import type { OpenRequests } from '../requests.ts';
+import { canRebuild, type RegionView } from './rules.ts';
+
+const wordPrefix = 'auto-join=';
+const pollMs = 250;
+const changeTimeoutMs = 5_000;
+/** A rejected node dials again much sooner than this. */
+const forgetAfterMs = 5_000;
+const candidatesMax = 64;
+
+/** The feature word with which a node without data asks to become a member. */
+export function autoJoinWord(peerUrl: string): string {
+  return wordPrefix + Buffer.from(peerUrl).toString('base64url');
+}
+
+interface Candidate {
+  readonly replica: ReplicaId;
+  readonly peerUrl: string;
+  readonly seenAtMs: number;
+}
+
+export interface AdmissionsOptions {
+  readonly requests: Pick<OpenRequests, 'ask'>;
+  readonly log: Logger;
+  /** Null while this node must not change the members. */
+  readonly view: () => RegionView | null;
+  readonly directory: () => readonly DirectoryEntry[];
+  /** The data directory that the connection to `node` belongs to; null without a connection. */
+  readonly connectedAs: (node: NodeId) => ReplicaId | null;
+}
+
+/**
+ * The members' side of `autoJoin`: adds a node that has no data, or replaces the member that has lost its data. The request arrives in
+ * the peer handshake, so it has the authority of the node's certificate and needs no access token.
+ */
+export class Admissions {
+  readonly #options: AdmissionsOptions;
+  readonly #candidates = new Map<NodeId, Candidate>();
+  /** Set from the first candidate until none is left. */
+  #timer: NodeJS.Timeout | null = null;
+  #isStopped = false;
+
+  constructor(options: AdmissionsOptions) {
+    this.#options = options;
+  }
+
+  /** A peer has proven its name in a handshake. */
+  met({ node, replica }: { readonly node: NodeId; readonly replica: ReplicaId }, features: ReadonlySet<string>): void {
+    this.#candidates.delete(node);
+    const word = [...features].find((feature) => feature.startsWith(wordPrefix));
+    if (word === undefined || this.#candidates.size >= candidatesMax) return;
+    const peerUrl = Buffer.from(word.slice(wordPrefix.length), 'base64url').toString();
+    this.#candidates.set(node, { replica, peerUrl, seenAtMs: performance.now() });
+    if (this.#timer === null) this.#schedule();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer ?? undefined);
+  }
+
+  #schedule(): void {
+    const isIdle = this.#isStopped || this.#candidates.size === 0;
+    this.#timer = isIdle ? null : setTimeout(() => void this.#admitAll().then(() => this.#schedule()), pollMs);
+  }
+
+  async #admitAll(): Promise<void> {
+    for (const node of Array.from(this.#candidates.keys())) {
+      const candidate = this.#candidates.get(node);
+      if (candidate !== undefined && !this.#isStopped && (await this.#admit(node, candidate)))
+        this.#candidates.delete(node);
+    }
+  }
+
+  /** True if nothing more is to be done for this candidate. */
+  async #admit(node: NodeId, { replica, peerUrl, seenAtMs }: Candidate): Promise<boolean> {
+    const { requests, log, directory, connectedAs } = this.#options;
+    const connected = connectedAs(node);
+    const member = directory().find((entry) => entry.node === node);
+    if (member !== undefined && (member.replica === replica || connected === replica)) return true;
+    // A running node with that name and another data directory is never replaced.
+    if (connected !== replica && (connected !== null || performance.now() - seenAtMs > forgetAfterMs)) return true;
+    const view = this.#options.view();
+    if (view === null || !canRebuild(view, node)) return false;
+
+    const add = [{ node, replica, peerUrl, clientUrl: '', adminUrl: '', learner: false }];
+    const operation = { kind: 'changeMembers', add, remove: [] } as const;
+    const answer = await requests.ask({ operation, timeoutMs: changeTimeoutMs }, null).answer;
+    if (answer.kind !== 'error') {
+      const action = member === undefined ? 'added a new member' : 'replaced a member that has lost its data';
+      log.warn({ audit: true, peer: node, replica }, `autoJoin: ${action}`);
+      return true;
+    }
+    if (answer.code === 'NO_LEADER') return false;
+    if (answer.code !== 'MEMBER_EXISTS') log.warn({ peer: node, code: answer.code }, `autoJoin: ${answer.detail}`);
+    return answer.code === 'MEMBER_EXISTS' || answer.code === 'BAD_REQUEST';
+  }
+}

@@ -1,0 +1,193 @@
+import { createHash } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { nodeId, type NodeId } from '@skerry/base';
+import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
+import { untilWhole } from '../folder/entering.ts';
+import type { NodeServerParts } from '../node-parts.ts';
+import type { PeerHello } from '../peers/handshake.ts';
+import type { PeerMesh } from '../peers/mesh.ts';
+import type { OpenRequests } from '../requests.ts';
+import { Admissions } from './admissions.ts';
+import { formatPresence, readPresence, type Presence } from './presence.ts';
+import { awaitedPromotions, hasEveryQuorum, missingLinks, quorumsHeld, type RegionView } from './rules.ts';
+
+const pollMs = 100;
+/** Time for nodes that were signaled together to learn that of each other. */
+const announceMs = 250;
+/** How long a restarted node waits for a quorum before it reports ready for local reads only. */
+const quorumPatienceMs = 10_000;
+/** A peer of 0.2 does not report whether it reaches the others. After this time, no DNS cache of 30 s still hides its address. */
+const oldPeerStartMs = 35_000;
+/** Holds {@link fingerprintOf} the last start that caught up with the region. */
+const provenKey = 'server/proven-settings';
+
+export interface MaintenanceSources {
+  readonly requests: OpenRequests;
+  readonly status: () => NodeStatus;
+  readonly directory: () => readonly DirectoryEntry[];
+  readonly mesh: () => PeerMesh | null;
+  readonly isServing: () => boolean;
+  readonly isRemoved: () => boolean;
+}
+
+/** What a node does so that an orchestrator can restart, add and replace nodes without knowing about quorums. */
+export class Maintenance {
+  readonly #parts: NodeServerParts;
+  readonly #sources: MaintenanceSources;
+  readonly #node: NodeId;
+  readonly #admissions: Admissions | null;
+  /** The time of each member's last handshake. */
+  readonly #metAtMs = new Map<NodeId, number>();
+  #phase: Presence['phase'] = 'serving';
+  /** Why `/readyz?mode=rolling` fails. It stays null once it is null, so that losing the quorum keeps local reads reachable. */
+  #unready: string | null = 'the node is catching up with the region';
+  #isTracking = false;
+  #isStopped = false;
+  /** True while `--sole-survivor` removes the other members. */
+  isRecovering = false;
+
+  constructor(parts: NodeServerParts, sources: MaintenanceSources) {
+    this.#parts = parts;
+    this.#sources = sources;
+    this.#node = nodeId(parts.config.node);
+    const view = (): RegionView | null => (sources.isServing() && !this.isRecovering ? this.#view() : null);
+    const connectedAs = (node: NodeId): PeerHello['replica'] | null => sources.mesh()?.describe(node)?.replica ?? null;
+    this.#admissions = parts.config.autoJoin ? new Admissions({ ...sources, log: parts.log, view, connectedAs }) : null;
+  }
+
+  start(): void {
+    if (this.#parts.config.stopWaitMsMax > 0) this.#track();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#admissions?.stop();
+  }
+
+  met(hello: PeerHello, features: ReadonlySet<string>): void {
+    if (this.#sources.directory().some(({ node }) => node === hello.node))
+      this.#metAtMs.set(hello.node, performance.now());
+    this.#admissions?.met(hello, features);
+  }
+
+  /** Call it when a connection or the member list has changed. */
+  announce(): void {
+    this.#sources.mesh()?.setNote(formatPresence({ phase: this.#phase, links: this.#peers().size }));
+  }
+
+  /** Why a rolling restart must not continue with the next node; null if it may. */
+  whyNotRolled(): string | null {
+    this.#track();
+    return this.#unready;
+  }
+
+  /** The gauges `serving` and `voters_missing`. */
+  metrics(): Record<string, number> {
+    const { directory, isServing } = this.#sources;
+    const peers = this.#peers();
+    const missing = directory().filter(({ node, role }) => role === 'voter' && node !== this.#node && !peers.has(node));
+    return { serving: isServing() ? 1 : 0, voters_missing: directory().length === 0 ? Number.NaN : missing.length };
+  }
+
+  /** Resolves when stopping this node costs no partition its quorum, or after `stopWaitMsMax`. */
+  async untilSafeToStop(): Promise<void> {
+    const { config, log } = this.#parts;
+    if (config.stopWaitMsMax === 0 || this.#peers().size === 0) return;
+    const startMs = performance.now();
+    this.#phase = 'stopping';
+    this.announce();
+    await delay(Math.min(announceMs, config.stopWaitMsMax));
+    const partitions = this.#quorumsHeld();
+    if (partitions.length === 0) return;
+    log.warn(
+      { partitions },
+      'delaying the shutdown until another voter is healthy, because the quorum needs this node',
+    );
+    // A peer's presence arrives just after its connection, so one safe poll could be premature.
+    for (let safePolls = 0; safePolls < 2 && !this.#isStopped;) {
+      if (performance.now() - startMs >= config.stopWaitMsMax)
+        return log.warn('stopWaitMsMax has passed: shutting down although the quorum needs this node');
+      await delay(pollMs);
+      safePolls = this.#quorumsHeld().length === 0 ? safePolls + 1 : 0;
+    }
+  }
+
+  #quorumsHeld(): number[] {
+    // A removed node may never learn that it has left its partitions.
+    if (this.#sources.isRemoved()) return [];
+    const peers = this.#peers();
+    for (const [node, metAtMs] of this.#metAtMs)
+      if (peers.get(node) === null && performance.now() - metAtMs < oldPeerStartMs)
+        peers.set(node, { phase: 'starting', links: 1 });
+    return quorumsHeld({ ...this.#view(), peers });
+  }
+
+  /** Only nodes that use the result pay for the consistent read. */
+  #track(): void {
+    if (this.#isTracking || this.#phase === 'stopping') return;
+    this.#isTracking = true;
+    this.#phase = 'starting';
+    this.announce();
+    void this.#untilRolled();
+  }
+
+  async #untilRolled(): Promise<void> {
+    const { storage } = this.#parts;
+    const startMs = performance.now();
+    const fingerprint = fingerprintOf(this.#parts);
+    // Changed settings may be the reason for the missing quorum, and a rollout must not carry them to the next node.
+    const isProven = fingerprint.equals(storage.get(provenKey) ?? new Uint8Array());
+    let isCaughtUp = false;
+    void untilWhole(this.#sources.requests, () => this.#isStopped).then(() => (isCaughtUp = true));
+    for (; !this.#isStopped && this.#phase === 'starting'; await delay(pollMs, null, { ref: false })) {
+      const view = this.#view();
+      const problem = problemOf(view, isCaughtUp);
+      if (problem === null) {
+        this.#phase = 'serving';
+        this.#unready = null;
+        this.announce();
+        // Storage reports its own failures, and a lost record only keeps the next start unready without a quorum.
+        if (!isProven) storage.submit([{ key: provenKey, value: fingerprint }]).catch(() => {});
+      } else if (this.#unready !== null) {
+        const isOutage = !hasEveryQuorum(view) && missingLinks(view).length === 0;
+        this.#unready = isProven && isOutage && performance.now() - startMs > quorumPatienceMs ? null : problem;
+      }
+    }
+  }
+
+  #peers(): Map<NodeId, Presence | null> {
+    const mesh = this.#sources.mesh();
+    const peers = new Map<NodeId, Presence | null>();
+    for (const { node } of this.#sources.directory()) {
+      const note = mesh?.noteOf(node) ?? null;
+      if (note !== null) peers.set(node, readPresence(note));
+    }
+    return peers;
+  }
+
+  #view(): RegionView {
+    return {
+      node: this.#node,
+      members: this.#sources.directory().map(({ node }) => node),
+      peers: this.#peers(),
+      partitions: this.#sources.status().partitions,
+      replication: this.#parts.config.replication,
+    };
+  }
+}
+
+function problemOf(view: RegionView, isCaughtUp: boolean): string | null {
+  const missing = missingLinks(view);
+  if (missing.length > 0) return `the node is not connected to ${missing.join(', ')} yet`;
+  if (!hasEveryQuorum(view)) return 'the node does not reach the leader of every partition yet';
+  if (!isCaughtUp || !view.members.includes(view.node)) return 'the node is catching up with the region';
+  const promotions = awaitedPromotions(view);
+  return promotions.length === 0 ? null : `the node does not vote in these partitions yet: ${promotions.join(', ')}`;
+}
+
+/** Covers what decides whether the node can talk to its peers. */
+function fingerprintOf({ config, version, certificates }: NodeServerParts): Buffer {
+  const { peers, advertisePeerUrl, peerPort, peerLimits, timing } = config;
+  const parts = [version, peers, advertisePeerUrl, peerPort, peerLimits, timing, certificates?.current.ca];
+  return createHash('sha256').update(JSON.stringify(parts)).digest();
+}

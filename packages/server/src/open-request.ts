@@ -1,0 +1,83 @@
+import { LinkedList, type Linked } from '@skerry/base';
+import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
+import type { Show } from './access/decide.ts';
+import type { HeldWrites } from './access/held-writes.ts';
+import type { Caller } from './access/table.ts';
+import type { Admitted, Flow } from './admission/admission-queue.ts';
+
+/** Receives responses. `tag` is the number that the owner gave to the request. */
+export interface RequestOwner {
+  onAnswer(tag: number, answer: NodeAnswer): void;
+  /** The owner may have this many requests open in an admission queue. */
+  onCredit?(queue: number, requests: number): void;
+}
+
+/** One connection, or one HTTP request, with its open requests. */
+export class RequestSource {
+  readonly owner: RequestOwner;
+  /** Null for the node itself, which needs neither rights nor admission. */
+  readonly caller: Caller | null;
+  /** By admission queue. Sources that share this list share their part of the node's capacity. */
+  readonly flows: Flow<OpenRequest>[];
+  readonly open: LinkedList<OpenRequest> = new LinkedList();
+  held: HeldWrites | null = null;
+  #tagMax = -1;
+
+  constructor(owner: RequestOwner, caller: Caller | null, flows: Flow<OpenRequest>[] = []) {
+    this.owner = owner;
+    this.caller = caller;
+    this.flows = flows;
+  }
+
+  add(request: OpenRequest): void {
+    this.open.add(request);
+    this.#tagMax = Math.max(this.#tagMax, request.tag);
+  }
+
+  /** Clients count their request IDs upward, so checking a new one needs no search. */
+  find(tag: number): OpenRequest | null {
+    let request = tag > this.#tagMax ? null : this.open.first;
+    while (request !== null && request.tag !== tag) request = request.next;
+    return request;
+  }
+}
+
+/** The record of one request, from the socket to the response. */
+export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
+  readonly handle: RequestHandle;
+  readonly source: RequestSource;
+  readonly tag: number;
+  readonly request: ClientRequest;
+  readonly arrivedMs: number;
+  /** Filters the responses for the caller; null if it may see everything. */
+  show: Show | null = null;
+  /** An administrative operation that reached the replica. The audit log records its result. */
+  isAudited = false;
+  /** The node's own requests that this one waits for. */
+  queries: readonly RequestHandle[] | null = null;
+  flow: Flow<OpenRequest> | null = null;
+  phase: Admitted<OpenRequest>['phase'] = 'started';
+  isInReserve = false;
+  startedMs = 0;
+  finishedBefore = 0;
+  list: LinkedList<OpenRequest> | null = null;
+  previous: OpenRequest | null = null;
+  next: OpenRequest | null = null;
+
+  constructor(
+    source: RequestSource,
+    request: ClientRequest,
+    { handle, tag, nowMs }: { readonly handle: RequestHandle; readonly tag: number; readonly nowMs: number },
+  ) {
+    this.handle = handle;
+    this.source = source;
+    this.tag = tag;
+    this.request = request;
+    this.arrivedMs = nowMs;
+  }
+
+  /** A retried write is never rejected, because only the log can tell its client what became of the earlier attempt. */
+  get rejectAfterMs(): number | null {
+    return this.request.id?.retry === true ? null : this.request.timeoutMs;
+  }
+}

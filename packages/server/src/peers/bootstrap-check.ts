@@ -1,0 +1,192 @@
+import type { NodeId } from '@skerry/base';
+import { closeWithReason, type Dialer } from '@skerry/sockets';
+import type { WebSocket } from 'ws';
+import { peerDialer } from './dial-peer.ts';
+import { emptyWords, type PeerFeatures } from './features.ts';
+import { greet, type Meeting, type PeerContext } from './greeting.ts';
+import type { PeerRefusal } from './handshake.ts';
+
+export interface BootstrapCheckOptions extends Omit<PeerContext, 'features'> {
+  /** Announced together with {@link BootstrapCheck.word}. */
+  readonly features: readonly string[];
+  /** The other voters of the new region. Each must admit this node. */
+  readonly voters: readonly Contact[];
+  /** Further nodes that may know this one. They are dialed, but not waited for. */
+  readonly others: readonly Contact[];
+  /** A peer has already reported that it knows this node with another data directory, so this node only accepts connections. */
+  readonly isLost: boolean;
+  readonly events: BootstrapCheckEvents;
+}
+
+export interface Contact {
+  readonly node: NodeId;
+  readonly peerUrl: string;
+}
+
+export interface BootstrapCheckEvents {
+  /** Every voter has admitted this node, so either the region is new or this node was never in it. */
+  agreed(): void;
+  /** The voters that are still missing after a while, each with its reason. Called again whenever they change. */
+  waits(whom: readonly string[]): void;
+  /** `by` knows this node with another data directory. */
+  lost(by: string): void;
+  /** `by` is in an existing region of which this node is not a member. */
+  unknown(by: string): void;
+}
+
+/** Why a voter is still missing; null: it has admitted this node. */
+type Word = null | 'has not been reached yet' | 'has also lost its data' | `rejects the connection (${string})`;
+
+/** Nodes that are started together should not log that they wait for each other. */
+const patienceMs = 3_000;
+/** After this many of the longest redial delays, every member that knows this node has dialed it. */
+const listenPauses = 2;
+
+/**
+ * Runs before a node with an empty data directory takes part. The directory is empty either because the region is new or because a
+ * disk was lost. Two of three nodes with lost disks would elect each other and form an empty region. Only peers can tell the difference,
+ * because they remember each node's directory, so the node neither votes nor serves until every other voter has admitted it.
+ */
+export class BootstrapCheck {
+  readonly #options: BootstrapCheckOptions;
+  readonly #context: PeerContext;
+  readonly #words: Map<NodeId, Word>;
+  readonly #dialers: Map<NodeId, Dialer>;
+  readonly #sockets = new Set<WebSocket>();
+  /** Members of a region that were let in once, and learned whether they know this node. */
+  readonly #met = new Set<NodeId>();
+  readonly #listening: NodeJS.Timeout;
+  readonly #patience: NodeJS.Timeout;
+  #isPatient = true;
+  #hasListened = false;
+  #state: 'asks' | 'lost' | 'over' = 'asks';
+
+  constructor(options: BootstrapCheckOptions) {
+    this.#options = options;
+    const { voters, others, limits, features } = options;
+    this.#words = new Map(voters.map(({ node }) => [node, 'has not been reached yet']));
+    this.#context = { ...options, features: () => [...features, this.word] };
+    const dial = ({ node, peerUrl }: Contact): Dialer => {
+      const dialer = peerDialer(this.#context, node, (socket, meeting) => this.#meet(socket, meeting));
+      dialer.setAddresses([peerUrl]);
+      return dialer;
+    };
+    this.#dialers = new Map([...voters, ...others].map((contact) => [contact.node, dial(contact)]));
+    this.#listening = setTimeout(() => {
+      this.#hasListened = true;
+      this.#endIfAgreed();
+    }, listenPauses * limits.redialMsMax);
+    this.#patience = setTimeout(() => {
+      this.#isPatient = false;
+      this.#tell();
+    }, patienceMs);
+    if (options.isLost) this.#isLost();
+    else for (const dialer of this.#dialers.values()) dialer.resume();
+  }
+
+  /** The state that this node announces with its features. */
+  get word(): string {
+    return this.#state === 'lost' ? emptyWords.waits : emptyWords.new;
+  }
+
+  /** Takes an incoming connection. */
+  accept(socket: WebSocket, features: PeerFeatures): void {
+    void this.#meet(socket, { features });
+  }
+
+  stop(): void {
+    this.#isLost();
+    this.#state = 'over';
+    for (const socket of this.#sockets) socket.terminate();
+  }
+
+  /** Stops dialing, but still accepts connections. */
+  #isLost(): void {
+    this.#state = 'lost';
+    clearTimeout(this.#listening);
+    clearTimeout(this.#patience);
+    for (const dialer of this.#dialers.values()) dialer.abort();
+    this.#dialers.clear();
+  }
+
+  /** True if the other side need not be dialled again. */
+  async #meet(socket: WebSocket, meeting: Meeting): Promise<boolean> {
+    if (this.#state === 'over') {
+      socket.on('error', () => {}).terminate();
+      return true;
+    }
+    this.#sockets.add(socket);
+    let node = meeting.dialed?.node;
+    const greeted = await greet(socket, this.#context, {
+      ...meeting,
+      check: async (hello, features) => {
+        node = hello.node;
+        return meeting.dialed === undefined ? this.#refusalOf(hello.node, features) : null;
+      },
+    });
+    this.#sockets.delete(socket);
+    if ('code' in greeted) return this.#refused(node ?? greeted.node ?? null, greeted, meeting.features);
+    closeWithReason(socket, 'STOPPING', 'the node has not joined the region yet');
+    return this.#admitted(greeted.hello.node, greeted.features);
+  }
+
+  /** An active member is admitted only once. It redials forever, and would count this node as up each time. */
+  #refusalOf(node: NodeId, features: ReadonlySet<string>): PeerRefusal | null {
+    if (features.has(emptyWords.new) || features.has(emptyWords.waits)) return null;
+    if (this.#met.has(node)) return { code: 'STOPPING', detail: 'the node has not joined the region yet' };
+    this.#met.add(node);
+    return null;
+  }
+
+  #admitted(node: NodeId, features: ReadonlySet<string>): boolean {
+    const waits = features.has(emptyWords.waits);
+    this.#heard(node, waits ? 'has also lost its data' : null);
+    // That node may get its data back, so keep dialing it.
+    if (waits) this.#dialers.get(node)?.resume();
+    this.#endIfAgreed();
+    return !waits;
+  }
+
+  #refused(node: NodeId | null, { code, detail, isTheirs }: PeerRefusal, features: PeerFeatures): boolean {
+    if (this.#state !== 'asks') return true;
+    if (code === 'WRONG_INCARNATION' && isTheirs === true) {
+      this.#isLost();
+      this.#options.events.lost(node ?? 'another member');
+      return true;
+    }
+    if (code === 'NOT_A_MEMBER' && isTheirs === true) {
+      this.#isLost();
+      this.#options.events.unknown(node ?? 'another node');
+      return true;
+    }
+    // A peer that already has a connection has admitted this node.
+    if (code === 'DUPLICATE' && isTheirs === true && node !== null && features !== null)
+      return this.#admitted(node, features);
+    const passes = code === 'TIMEOUT' || code === 'STOPPING';
+    if (!passes && node !== null) this.#heard(node, `rejects the connection (${code}: ${detail})`);
+    return false;
+  }
+
+  #heard(node: NodeId, word: Word): void {
+    if (!this.#words.has(node) || this.#words.get(node) === word) return;
+    this.#words.set(node, word);
+    this.#tell();
+  }
+
+  #tell(): void {
+    const whom = this.#waitsFor();
+    if (!this.#isPatient && this.#state === 'asks' && whom.length > 0) this.#options.events.waits(whom);
+  }
+
+  #waitsFor(): string[] {
+    return Array.from(this.#words, ([node, word]) => (word === null ? '' : `${node} ${word}`)).filter(
+      (text) => text !== '',
+    );
+  }
+
+  #endIfAgreed(): void {
+    if (this.#state !== 'asks' || !this.#hasListened || this.#waitsFor().length > 0) return;
+    this.stop();
+    this.#options.events.agreed();
+  }
+}

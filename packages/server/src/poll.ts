@@ -1,0 +1,18 @@
+/** Resolves once `isDone` is true, or after `msMax`. */
+export async function pollUntil(isDone: () => boolean, msMax: number): Promise<void> {
+  const deadlineMs = performance.now() + msMax;
+  while (!isDone() && performance.now() < deadlineMs) await new Promise((resolve) => setTimeout(resolve, 5));
+}
+
+/** A removed node gets no more log entries, so a call that it has not finished in this time is stuck. */
+const removedDrainMsMax = 100;
+
+/**
+ * Waits until a stopping node has no open calls, for at most `msMax`. A client retries elsewhere only when that wait ends, so it ends
+ * early on a node that was removed. The node may learn of its removal during the wait.
+ */
+export async function untilDrained(isDrained: () => boolean, msMax: number, isRemoved?: () => boolean): Promise<void> {
+  const deadlineMs = performance.now() + msMax;
+  await pollUntil(() => isDrained() || isRemoved?.() === true, msMax);
+  await pollUntil(isDrained, Math.min(removedDrainMsMax, deadlineMs - performance.now()));
+}

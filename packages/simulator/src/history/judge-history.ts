@@ -1,0 +1,175 @@
+import { hashText, utf8Decode } from '@skerry/base';
+import { stampToText } from '@skerry/crdt';
+import { answerQuery, HistoryReader, type Answer, type HistoryEntry, type Replica } from '@skerry/replica';
+import type { Committed } from '../observer.ts';
+import type { System } from '../system.ts';
+import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
+
+type State = Replica['partitionsForTests'][number]['state'];
+type Report = (invariant: string, message: string) => void;
+
+const limit = 1_000_000;
+
+/**
+ * Checks every replica's history at the end of a run. The observer has already compared its records with those of the other replicas
+ * at each applied index.
+ */
+export function judgeHistories(system: System): RunViolation[] {
+  const violations: RunViolation[] = [];
+  for (const world of system.plan.history === undefined ? [] : system.worlds) {
+    observeUnsaved(world);
+    const revisions = new Map<string, string>();
+    for (const name of world.members)
+      for (const { state, isHere, slice } of world.machines.get(name)?.replica?.partitionsForTests ?? []) {
+        const facts = state.header.history;
+        if (!isHere || !facts.isEnabled) continue;
+        const report: Report = (invariant, message) =>
+          violations.push({ invariant, message: `${name}, partition ${state.partition}: ${message}` });
+        if (facts.oldestRevision > facts.baseRevision) system.sometimes.saw('history trimmed');
+        if (facts.bytes > facts.bytesMax) report('history size', `${facts.bytes} bytes exceed ${facts.bytesMax}`);
+        checkAgreement(state, revisions, report);
+        checkReplay(state, report);
+        // The observer's log of a restored region includes the changes that the backup lacks.
+        if (world.firstLife === null) checkKeys({ system, world, state, modulus: slice.modulus }, report);
+      }
+  }
+  return violations.slice(0, 20);
+}
+
+/** The observer sees the feed only when a node saves it, which the last changes have not been. */
+function observeUnsaved({ machines, observer }: World): void {
+  for (const machine of machines.values())
+    for (const { state } of machine.replica?.partitionsForTests ?? [])
+      observer.written(machine, [...state.store.scan(state.keys.range('f'))]);
+}
+
+function query(state: State, operation: Parameters<typeof answerQuery>[1]): Answer {
+  const steps = answerQuery(state, operation, 1);
+  for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+}
+
+function changesOf(state: State, key: string, prefix: boolean): readonly HistoryEntry[] {
+  const answer = query(state, { kind: 'history', key, prefix, limit, consistent: false });
+  if (answer.kind !== 'history' || answer.next !== null) throw new Error(`cannot read the history: ${answer.kind}`);
+  return answer.entries;
+}
+
+function checkAgreement(state: State, known: Map<string, string>, report: Report): void {
+  for (const { partition, revision, key, version, region, author, timeMs } of changesOf(state, '', true)) {
+    const name = `${partition} ${revision} ${key}`;
+    const change = `${version} from ${region} by ${author} at ${timeMs}`;
+    const other = known.get(name) ?? change;
+    if (other !== change)
+      report('history agreement', `revision ${revision} of ${key} is ${change}, but elsewhere ${other}`);
+    known.set(name, change);
+  }
+}
+
+/** Applying the changes to the oldest range must give each later range. */
+function checkReplay(state: State, report: Report): void {
+  const { oldestRevision, revision: latest } = state.header.history;
+  const rangeAt = (revision: number): Map<string, string | null> => {
+    const answer = query(state, {
+      kind: 'range',
+      key: '',
+      prefix: true,
+      after: '',
+      limit,
+      consistent: false,
+      changedOnly: false,
+      revision,
+    });
+    if (answer.kind !== 'range') throw new Error(`cannot read revision ${revision}: ${JSON.stringify(answer)}`);
+    return new Map(answer.entries.map(({ key, version }) => [key, version]));
+  };
+  const replayed = rangeAt(oldestRevision);
+  const compare = (revision: number): void => {
+    const [read, wanted] = [rangeAt(revision), replayed].map((range) => [...range].map(String).sort().join(' '));
+    if (read !== wanted) report('history replay', `revision ${revision} reads as ${read}, but replays as ${wanted}`);
+  };
+  let last = oldestRevision;
+  // Reading a range walks the changes of every key, so reading all of them would take quadratic time.
+  let untilCheck = 0;
+  const steps = new HistoryReader(state).replay(
+    '',
+    oldestRevision,
+    ({ change: { key, revision, previous }, version }) => {
+      if (revision > last && untilCheck-- === 0) {
+        compare(last);
+        untilCheck = 20;
+      }
+      last = revision;
+      const [before, replaced] = [replayed.get(key), previous === null ? undefined : stampToText(previous.stamp)];
+      if (before !== replaced)
+        report('history replay', `revision ${revision} replaces ${replaced} of ${key}, not ${before}`);
+      if (version === null) replayed.delete(key);
+      else replayed.set(key, stampToText(version.stamp));
+    },
+  );
+  Array.from(steps);
+  compare(latest);
+}
+
+interface Place {
+  readonly system: System;
+  readonly world: World;
+  readonly state: State;
+  readonly modulus: number;
+}
+
+/** Each key's history must be the end of what the watch feed shows as committed, and all of it unless something was trimmed. */
+function checkKeys(place: Place, report: Report): void {
+  const { world, state, modulus } = place;
+  const byKey = new Map<string, Committed[]>();
+  for (const change of world.observer.committed.toSorted((a, b) => a.index - b.index))
+    if (hashText(change.key) % modulus === state.partition && !change.key.includes('\0')) {
+      const changes = byKey.get(change.key) ?? [];
+      const last = changes.at(-1);
+      const isRegister = (one: Committed | undefined): boolean => one !== undefined && !one.typed && !one.isDeleted;
+      if (isRegister(change) || isRegister(last)) changes.push(change);
+      byKey.set(change.key, changes);
+    }
+  for (const [key, committed] of byKey) {
+    const entries = changesOf(state, key, false).toReversed();
+    const expected =
+      state.header.history.oldestMs === 0 ? committed : committed.slice(committed.length - entries.length);
+    const listed = entries
+      .map(({ version, value }) => `${value === null ? null : utf8Decode(value)}@${version}`)
+      .join(' ');
+    const wanted = expected
+      .map(({ version, value }, at) => `${entries[at]?.purged === true ? null : value}@${version}`)
+      .join(' ');
+    if (listed !== wanted) report('history of a key', `${key} lists ${listed}, but the region committed ${wanted}`);
+    for (const entry of entries) checkSource(place, entry, report);
+    for (const entry of entries.slice(0, -1)) checkPurge(place, entry, report);
+  }
+}
+
+function checkSource({ system, world }: Place, entry: HistoryEntry, report: Report): void {
+  const { key, value, region, author, revision } = entry;
+  if (entry.baseline || entry.purged || system.plan.users !== null) return;
+  const mayLackAuthor = author === null && world.writers?.hasExchanged === true;
+  // A lease or another type of value deletes a register without a client's request.
+  if (author === null && entry.deleted) return;
+  if (mayLackAuthor && region === null) return;
+  const authors = system.worlds.find((one) => one.region === region)?.writers?.authorsOf(key, value) ?? new Set();
+  if (region !== world.region && author !== null) system.sometimes.saw('author replicated');
+  if (!authors.has(author) && !(mayLackAuthor && authors.size > 0))
+    report(
+      'history source',
+      `revision ${revision} of ${key} names ${author} in ${region}, whose writers were ${[...authors].join()}`,
+    );
+}
+
+function checkPurge(
+  { system, world, state }: Place,
+  { key, version, purged, deleted }: HistoryEntry,
+  report: Report,
+): void {
+  const purges = system.worlds.flatMap(({ writers }) => writers?.purges.get(key) ?? []);
+  if (purged && purges.length === 0) report('history purge', `${key} was never purged, but lacks ${version}`);
+  const hasAllPurges = world.writers?.hasExchanged === false && state.header.history.oldestMs === 0;
+  if (hasAllPurges && !purged && !deleted && purges.some((below) => version < below))
+    report('history purge', `${key} was purged, but still has ${version}`);
+}

@@ -1,0 +1,39 @@
+import { clientId, randomInt, randomPick, SeededRandom } from '@skerry/base';
+import type { Answer, ClientRequest } from '@skerry/replica';
+import type { System } from '../system.ts';
+import type { World } from '../world.ts';
+
+const salt = 98 * 2 ** 33;
+const operator = clientId('0'.repeat(24).padEnd(32, 'f'));
+
+/** Enables history in upgraded regions, and purges keys, while the faults last. */
+export function operateHistory({ plan, worlds, queue, sometimes }: System): void {
+  if (plan.history === undefined) return;
+  const { enableAtMs, purgeEveryMs } = plan.history;
+  const random = new SeededRandom(plan.seed + salt);
+  const ask = (world: World, request: ClientRequest, onAnswer: (answer: Answer) => void): void =>
+    void world.request(randomPick(random, [...world.members]), request, { onAnswer, onLost: () => {} });
+  const enable = (world: World): void => {
+    let isDone = false;
+    ask(world, { operation: { kind: 'setHistory', enabled: true }, timeoutMs: 400 }, ({ kind }) => {
+      isDone = kind === 'historyStatus';
+      if (isDone) sometimes.saw('history enabled under load');
+    });
+    queue.after(500, () => isDone || queue.nowMs > plan.safetyMs || enable(world));
+  };
+  if (enableAtMs !== null) for (const world of worlds) queue.after(enableAtMs, () => enable(world));
+  if (purgeEveryMs === null) return;
+  for (let sequence = 1; sequence * purgeEveryMs < plan.safetyMs; sequence++)
+    queue.after(sequence * purgeEveryMs, () => {
+      const world = randomPick(random, worlds);
+      const key = `k${randomInt(random, 1, plan.keyCount)}`;
+      const purges = world.writers?.purges;
+      const id = { client: operator, sequence, answeredBelow: 1, retry: false };
+      purges?.set(key, purges.get(key) ?? '');
+      ask(world, { operation: { kind: 'purge', key }, id, timeoutMs: 500 }, (answer) => {
+        if (answer.kind !== 'key' || answer.version === null) return;
+        sometimes.saw('history purged');
+        if (answer.version > (purges?.get(key) ?? '')) purges?.set(key, answer.version);
+      });
+    });
+}

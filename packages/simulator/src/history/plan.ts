@@ -1,0 +1,47 @@
+import { randomChance, randomInt, randomPick, SeededRandom } from '@skerry/base';
+import type { Plan } from '../plan.ts';
+
+const salt = 97 * 2 ** 33;
+
+/** Three small regions that write and delete a few keys while links are cut, nodes restart, and followers need snapshots. */
+export function withThreeRegions(plan: Plan): Plan {
+  const single = { nodeCount: 1, spareCount: 0, clientCount: 1 };
+  return {
+    ...plan,
+    nodeCount: Math.min(plan.nodeCount, 3),
+    spareCount: 0,
+    clientCount: Math.min(plan.clientCount, 2),
+    others: [single, single],
+    partitionCount: Math.min(plan.partitionCount, 2),
+    keyCount: Math.min(plan.keyCount, 2),
+    safetyMs: Math.min(plan.safetyMs, 3_000),
+    thinkMsMax: Math.min(plan.thinkMsMax, 150),
+    types: plan.types.filter((type) => type !== 'document'),
+    operations: [...new Set([...plan.operations, 'delete' as const])],
+    faults: new Set([...plan.faults, 'crash']),
+    limits: { ...plan.limits, logKeepEntries: Math.min(plan.limits.logKeepEntries ?? 30, 30) },
+    link: {
+      ...plan.link,
+      faults: new Set([...plan.link.faults, 'linkCut']),
+      faultEveryMs: Math.min(plan.link.faultEveryMs, 800),
+    },
+  };
+}
+
+/** The same world with history, which an operator enables under load in some worlds, and with limits that often trim it. */
+export function withHistory(plan: Plan): Plan {
+  const random = new SeededRandom(plan.seed + salt);
+  const isUpgraded = plan.legacyRuleShare !== undefined;
+  return {
+    ...plan,
+    history: {
+      enableAtMs: isUpgraded ? randomInt(random, 0, plan.safetyMs) : null,
+      purgeEveryMs: randomChance(random, 0.3) ? 1_000 : null,
+    },
+    limits: {
+      ...plan.limits,
+      historyBytesMax: randomPick(random, [4_000, 2 ** 28, 2 ** 28, 2 ** 28]),
+      historyAgeMs: randomPick(random, [3_000, 3_600_000, 3_600_000, 3_600_000]),
+    },
+  };
+}

@@ -1,0 +1,209 @@
+import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
+import { SkerryError, type Client } from '@skerry/client';
+import { election, type Election, type Hold } from '@skerry/recipes';
+import type { System } from '../system.ts';
+import type { Doors } from '../users/doors.ts';
+import type { RunViolation } from '../violation.ts';
+import { RoamingProcess } from './roaming-process.ts';
+
+const contendersMax = 3;
+const checkEveryMs = 20;
+const tokenKey = 'skerry/election/e@global/token';
+/** Above every timestamp. From here on, only the protocol makes tokens increase, without help from the clocks. */
+const highToken = 'f'.padEnd(28, '0');
+
+interface Contender {
+  readonly name: string;
+  readonly process: RoamingProcess;
+  db: Client | null;
+}
+
+interface Tenure {
+  readonly contender: Contender;
+  readonly hold: Hold;
+  readonly sinceMs: number;
+}
+
+/** Real clients compete in a global election while they are paused and cut off. Their holds are compared in true time (I20). */
+export class GlobalLocks {
+  readonly violations: RunViolation[] = [];
+  readonly #system: System;
+  readonly #random: SeededRandom;
+  readonly #ttlMs: number;
+  readonly #contenders: readonly Contender[];
+  /** The holds whose holders have neither released them nor been told of their loss. */
+  readonly #open = new Set<Tenure>();
+  #last: Tenure | null = null;
+  #runningCount = 0;
+  #isHealed = false;
+  #isVoid = false;
+
+  constructor(system: System, doors: Doors, random: SeededRandom) {
+    this.#system = system;
+    this.#random = random;
+    this.#ttlMs = system.plan.timing.globalLockTtlMsMax ?? 1_000;
+    const delayMs = { min: 0.5, max: randomPick(random, [2, this.#ttlMs / 25]) };
+    this.#contenders = randomShuffle(random, [...system.worlds])
+      .slice(0, randomInt(random, 2, contendersMax))
+      .map((home) => {
+        const clockRate = randomPick(random, [0.91, 1, 1.1]);
+        const process = new RoamingProcess(system, { doors, home, random: random.fork(), delayMs, clockRate });
+        return { name: `the contender in ${home.region}`, process, db: null };
+      });
+  }
+
+  /** False while a campaign or the final check is open. */
+  get isIdle(): boolean {
+    return this.#runningCount === 0;
+  }
+
+  start(): void {
+    for (const contender of this.#contenders) this.#spawn(this.#compete(contender, this.#random.fork()));
+    this.#injectFaults();
+    this.#checkRegularly();
+  }
+
+  /** Ends the faults. Each contender finishes the campaign that it has begun. */
+  heal(): void {
+    this.#isHealed = true;
+    for (const { process } of this.#contenders) for (const world of this.#system.worlds) process.heal(world);
+  }
+
+  /** Call it when the voters are forced, which voids the guarantee until the final check. */
+  forget(): void {
+    this.#isVoid = true;
+  }
+
+  /** Once the regions have recovered, a new leader must be elected, and another region must see it and then its resignation. */
+  startFinalCheck(): void {
+    const [candidate, observer] = this.#contenders as [Contender, Contender];
+    if (this.#isVoid) this.#last = null;
+    this.#isVoid = false;
+    const expectLeader = async (token: string | null): Promise<void> => {
+      const leader = await electionOf(observer).leader();
+      if ((leader?.token ?? null) !== token)
+        this.#fail(`${observer.name} sees ${JSON.stringify(leader)}, not ${token}`);
+    };
+    const check = async (): Promise<void> => {
+      const tenure = this.#begin(candidate, await electionOf(candidate).campaign({ ttlMs: this.#ttlMs }));
+      await expectLeader(tenure.hold.token);
+      this.#open.delete(tenure);
+      if (!(await tenure.hold.release())) this.#fail(`${candidate.name} lost the lock without a fault`);
+      await expectLeader(null);
+    };
+    this.#spawn(check());
+  }
+
+  async close(): Promise<void> {
+    for (const { db } of this.#contenders) await db?.close();
+  }
+
+  async #compete(contender: Contender, random: SeededRandom): Promise<void> {
+    const { process } = contender;
+    const db = await process.connect();
+    contender.db = db;
+    if (randomChance(random, 0.5)) await db.multi(tokenKey).set(highToken, { blocking: false }).catch(ignoreRejected);
+    while (!this.#isHealed) {
+      const hold = await electionOf(contender).campaign({ ttlMs: this.#ttlMs }).catch(ignoreUnknownRegion);
+      if (hold !== null) {
+        const tenure = this.#begin(contender, hold);
+        const endMs = this.#system.queue.nowMs + this.#ttlMs * randomPick(random, [0.1, 0.5, 2, 5]);
+        while (hold.held && !this.#isHealed && this.#system.queue.nowMs < endMs) await process.sleep(checkEveryMs);
+        if (!hold.held) this.#system.sometimes.saw('global lock lost');
+        this.#open.delete(tenure);
+        // A holder that has lost the lock need not release it.
+        if (hold.held || randomChance(random, 0.5)) await hold.release();
+      }
+      await process.sleep(randomInt(random, 1, this.#ttlMs / 2));
+    }
+  }
+
+  #begin(contender: Contender, hold: Hold): Tenure {
+    const { queue, trace, sometimes } = this.#system;
+    const tenure = { contender, hold, sinceMs: queue.nowMs };
+    const last = this.#last;
+    trace.line(`${contender.name} leads with token ${hold.token}`);
+    sometimes.saw('global lock acquired');
+    if (last !== null && hold.token <= last.hold.token) this.#fail(`${describe(tenure)} follows ${describe(last)}`);
+    if ([...this.#open].some((one) => one.contender.process.isPaused))
+      sometimes.saw('global lock taken from a paused holder');
+    this.#last = tenure;
+    this.#open.add(tenure);
+    this.#checkExclusion();
+    return tenure;
+  }
+
+  /** A holder may act until `held` turns false. Unless it is paused, it may also rely on the `lost` signal. */
+  #checkExclusion(): void {
+    const acting = [...this.#open].filter(
+      ({ hold, contender }) => hold.held || (!hold.lost.aborted && !contender.process.isPaused),
+    );
+    if (acting.length < 2) return;
+    this.#fail(`${acting.map(describe).join(' and ')} hold the lock at once`);
+    this.#open.clear();
+  }
+
+  #checkRegularly(): void {
+    this.#checkExclusion();
+    if (!this.#isHealed) this.#system.queue.after(checkEveryMs, () => this.#checkRegularly());
+  }
+
+  /** Half of the faults hit the latest holder. */
+  #injectFaults(): void {
+    const { queue, worlds, trace } = this.#system;
+    const random = this.#random;
+    queue.after(randomInt(random, 100, 1_500), () => {
+      if (this.#isHealed) return;
+      const anyone = randomPick(random, this.#contenders);
+      const { name, process } = randomChance(random, 0.5) ? anyone : (this.#last?.contender ?? anyone);
+      const forMs = Math.round(this.#ttlMs * randomPick(random, [0.3, 0.8, 1.5, 3]));
+      const kind = randomPick(random, ['pause', 'one', 'one', 'others', 'all'] as const);
+      const cut = {
+        pause: [],
+        one: [randomPick(random, worlds)],
+        others: worlds.filter((one) => one !== process.home),
+        all: worlds,
+      }[kind];
+      trace.line(
+        `fault ${name} is ${kind === 'pause' ? 'paused' : `cut from ${cut.map(({ region }) => region).join(' ')}`} for ${forMs}`,
+      );
+      if (kind === 'pause') process.pause(forMs);
+      for (const world of cut) {
+        process.cut(world);
+        queue.after(forMs, () => process.heal(world));
+      }
+      this.#injectFaults();
+    });
+  }
+
+  #fail(message: string): void {
+    if (this.#isVoid) return;
+    this.violations.push({ invariant: 'I20', message: `at ${Math.round(this.#system.queue.nowMs)} ms, ${message}` });
+  }
+
+  #spawn(task: Promise<void>): void {
+    this.#runningCount++;
+    void task
+      .catch((error: Error) => this.violations.push({ invariant: 'crash', message: error.stack ?? error.message }))
+      .finally(() => this.#runningCount--);
+    this.#system.owePromises();
+  }
+}
+
+function electionOf({ db, name }: Contender): Election {
+  return election(db as Client, 'e', name, { scope: 'global' });
+}
+
+function describe({ contender, hold, sinceMs }: Tenure): string {
+  return `${contender.name} (token ${hold.token}, since ${Math.round(sinceMs)} ms)`;
+}
+
+function ignoreRejected(error: unknown): void {
+  if (!(error instanceof SkerryError)) throw error;
+}
+
+/** A region that has evicted a majority of the voters does not tell its clients where they are. */
+function ignoreUnknownRegion(error: unknown): null {
+  if (error instanceof SkerryError && error.code === 'REGION_UNKNOWN') return null;
+  throw error;
+}

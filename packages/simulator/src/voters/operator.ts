@@ -1,0 +1,130 @@
+import { randomChance, randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
+import type { ControlOperation, StorageRecord } from '@skerry/replica';
+import { ask } from '../clients/asking.ts';
+import type { Links } from '../links.ts';
+import type { Machine } from '../machine.ts';
+import type { VotersPlan } from '../plan-regions.ts';
+import type { System } from '../system.ts';
+import type { World } from '../world.ts';
+
+type Disks = ReadonlyMap<Machine, readonly StorageRecord[]>;
+type Order = Extract<ControlOperation, { kind: 'addRegion' | 'evictRegion' | 'forceVoters' }>;
+
+interface OperatorOptions {
+  readonly plan: VotersPlan;
+  readonly links: Links;
+  readonly random: SeededRandom;
+}
+
+/** Causes everything that changes the voters: outages with evictions on both sides, lost and restored regions, and a late region. */
+export class Operator {
+  /** Commands that are not done yet. */
+  openCount = 0;
+  readonly #system: System;
+  readonly #options: OperatorOptions;
+  readonly #lost: RegionId[] = [];
+
+  constructor(system: System, options: OperatorOptions) {
+    this.#system = system;
+    this.#options = options;
+    const { queue, worlds, plan } = system;
+    const { random } = options;
+    const someTime = (): number => randomInt(random, 1_500, plan.safetyMs - 1_000);
+    for (let left = options.plan.outages; left > 0; left--) queue.at(someTime(), () => this.#outage());
+    for (const late of worlds.slice(options.plan.founders)) queue.at(someTime(), () => this.#add(late));
+    for (let left = options.plan.losses; left > 0; left--) {
+      const [world, atMs] = [randomPick(random, worlds), someTime()];
+      if (randomChance(random, 0.6)) queue.at(atMs, () => this.#lose(world, null));
+      else
+        queue.at(randomInt(random, 1_000, atMs), () => {
+          const backup = backupOf(world);
+          const losses = this.#lost.length;
+          // A backup is of one incarnation's data directories.
+          queue.at(atMs, () => this.#lose(world, this.#lost.length === losses ? backup : null));
+        });
+    }
+  }
+
+  /** True if a region was lost together with another, or while the voters may have been changing. Then only force may help. */
+  get mayHaveLostMajority(): boolean {
+    const { outages, founders } = this.#options.plan;
+    const isChanging = outages > 0 || founders < this.#system.worlds.length;
+    return this.#lost.length > (isChanging ? 0 : 1);
+  }
+
+  force(world: World): void {
+    this.#order(world, { kind: 'forceVoters', region: world.region, voting: true });
+  }
+
+  #outage(): void {
+    const { worlds, queue, trace, sometimes } = this.#system;
+    const { links, random, plan } = this.#options;
+    const minority = new Set([randomPick(random, worlds), ...worlds.filter(() => randomChance(random, 0.1))]);
+    const forMs = randomInt(random, 1_000, 5_000);
+    trace.line(`fault outage of ${[...minority].map(({ region }) => region).join(' ')} for ${forMs}`);
+    for (const by of worlds) {
+      for (const other of worlds.filter((one) => minority.has(one) !== minority.has(by))) {
+        links.cut(by.region, other.region);
+        queue.after(forMs, () => links.heal(by.region, other.region));
+        if (other.index >= plan.founders || !randomChance(random, 0.6)) continue;
+        sometimes.saw('region evicted');
+        this.#order(by, { kind: 'evictRegion', region: other.region });
+      }
+    }
+  }
+
+  #add({ region }: World): void {
+    this.#system.sometimes.saw('region added');
+    for (const by of this.#system.worlds.slice(0, this.#options.plan.founders))
+      this.#order(by, { kind: 'addRegion', region, urls: [`ws://${region}`] });
+  }
+
+  /** Restores the region from `backup`, or rebuilds it empty. */
+  #lose(world: World, backup: Disks | null): void {
+    const { queue, trace, sometimes, worlds } = this.#system;
+    const { plan, random } = this.#options;
+    // If every founder is lost, the new regions cannot be told from a new cluster.
+    if (new Set([...this.#lost, world.region]).size >= plan.founders) return;
+    this.#lost.push(world.region);
+    trace.line(`fault ${world.region} is ${backup === null ? 'rebuilt' : 'restored'}`);
+    sometimes.saw(backup === null ? 'region rebuilt' : 'region put back, and told');
+    const machines = [...world.machines.values()];
+    world.putBack(backup ?? new Map(machines.map((machine) => [machine, []])), { position: 0, ledger: [] });
+    for (const machine of machines) {
+      if (backup === null) {
+        world.wipe(machine);
+        machine.bootstrap = [...world.members];
+      }
+      machine.isRestored = backup !== null;
+      queue.after(randomInt(random, 1, 500), () => {
+        if (!machine.isUp) world.start(machine);
+      });
+    }
+    // The late region may have been known to this one only.
+    for (const { region } of worlds.slice(plan.founders))
+      if (region !== world.region) this.#order(world, { kind: 'addRegion', region, urls: [`ws://${region}`] });
+  }
+
+  #order(world: World, operation: Order): void {
+    const { random } = this.#options;
+    this.openCount++;
+    ask({
+      world,
+      random,
+      request: { operation, timeoutMs: 3_000 },
+      pickNode: ({ members }) => randomPick(random, [...members]),
+      onAnswer: ({ kind }) => {
+        if (kind !== 'done') return false;
+        this.openCount--;
+        world.trace.line(`${world.region} has done ${operation.kind} ${operation.region}`);
+        return true;
+      },
+    });
+  }
+}
+
+function backupOf({ machines }: World): Disks {
+  const copy = ({ storage }: Machine): StorageRecord[] =>
+    Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
+  return new Map(Array.from(machines.values(), (machine) => [machine, copy(machine)]));
+}

@@ -1,0 +1,90 @@
+import { assertPresent, type RegionId, type SeededRandom } from '@skerry/base';
+import { connectWith, type Client, type ConnectOptions, type Host } from '@skerry/client';
+import type { Machine } from '../machine.ts';
+import type { Range } from '../range.ts';
+import type { System } from '../system.ts';
+import type { Doors, Roads } from '../users/doors.ts';
+import { Road } from '../users/road.ts';
+import { UserProcess } from '../users/user-process.ts';
+import type { World } from '../world.ts';
+
+interface RoamingOptions {
+  readonly doors: Doors;
+  readonly home: World;
+  readonly random: SeededRandom;
+  /** The one-way delay to the other regions. */
+  readonly delayMs: Range;
+  /** The speed of the process's monotonic clock; 1 is true time. */
+  readonly clockRate: number;
+}
+
+const localDelayMs = { min: 0.1, max: 0.5 };
+
+/** The process of a real client that has a separate network path to each region, and a clock that drifts. */
+export class RoamingProcess {
+  readonly home: World;
+  readonly #system: System;
+  readonly #process: UserProcess;
+  readonly #host: Host;
+  readonly #roads: Map<RegionId, Roads> = new Map();
+  #pausedUntilMs = -1;
+
+  constructor(system: System, { doors, home, random, delayMs, clockRate }: RoamingOptions) {
+    const { queue, worlds } = system;
+    this.#system = system;
+    this.home = home;
+    for (const world of worlds) {
+      const shape = { delayMs: world === home ? localDelayMs : delayMs, bytesPerMs: 125_000 };
+      const road = (): Road => new Road(queue, random.fork(), shape);
+      this.#roads.set(world.region, { to: road(), from: road() });
+    }
+    const roads = ({ name }: Machine): Roads => this.#roadsTo(worlds.find(({ machines }) => machines.has(name)));
+    const process: UserProcess = new UserProcess({
+      queue,
+      random: random.fork(),
+      dial: (url, listener) => doors.dial(url, { process, listener, roads }),
+      onRun: () => system.owePromises(),
+    });
+    this.#process = process;
+    this.#host = {
+      nowMs: () => clockRate * process.nowMs(),
+      setTimer: (ms, run) => process.setTimer(ms / clockRate, run),
+      endOfTurn: process.endOfTurn,
+      openSocket: process.openSocket,
+      random: process.random,
+    };
+  }
+
+  /** True during a pause, and at the instant that it ends. */
+  get isPaused(): boolean {
+    return this.#system.queue.nowMs <= this.#pausedUntilMs;
+  }
+
+  /** The client knows only the endpoints of its home region. */
+  connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
+    const endpoints = [...this.home.machines.keys()].map((node) => `ws://${node}/client`);
+    return connectWith(this.#host, { endpoints, connectTimeoutMs: 120_000, ...options });
+  }
+
+  sleep(ms: number): Promise<void> {
+    return this.#process.sleep(ms);
+  }
+
+  pause(ms: number): void {
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#system.queue.nowMs + ms);
+    this.#process.stall(ms);
+  }
+
+  /** Packets to and from the region are held back, as by a black hole, until it is healed. */
+  cut(world: World): void {
+    for (const road of Object.values(this.#roadsTo(world))) road.cut();
+  }
+
+  heal(world: World): void {
+    for (const road of Object.values(this.#roadsTo(world))) road.heal();
+  }
+
+  #roadsTo(world: World | undefined): { to: Road; from: Road } {
+    return assertPresent(world && this.#roads.get(world.region), 'a path to the region');
+  }
+}

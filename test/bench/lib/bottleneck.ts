@@ -1,0 +1,24 @@
+import { availableParallelism } from 'node:os';
+import type { Measurement } from './measured-system.ts';
+import { sum } from './statistics.ts';
+
+/** The utilization above which an event loop is saturated. A machine saturates earlier, because its processes wait for each other. */
+const loopBusyMax = 0.95;
+const machineBusyMax = 0.8;
+
+/** Describes the resource that limited a system. */
+export function bottleneckOf(
+  rounds: readonly Pick<Measurement, 'clientBusy' | 'perSecond' | 'serverUsPerCall' | 'clientUsPerCall'>[],
+  cores: number = availableParallelism(),
+): string {
+  const client = mean(rounds.map(({ clientBusy }) => clientBusy));
+  if (client >= loopBusyMax) return `its client (${Math.round(100 * client)} % busy)`;
+  const used = mean(rounds.map((one) => (one.perSecond * (one.serverUsPerCall + one.clientUsPerCall)) / 1e6)) / cores;
+  const share = `${Math.round(100 * used)} %`;
+  if (used >= machineBusyMax) return `CPU (${share} busy)`;
+  return `network and disk waits (CPU ${share} busy)`;
+}
+
+function mean(values: readonly number[]): number {
+  return sum(values) / values.length;
+}

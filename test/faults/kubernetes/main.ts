@@ -1,0 +1,100 @@
+// The first process of the test bed's namespaces. When it exits, the kernel ends all other processes and drops all mounts.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readlinkSync, writeFileSync } from 'node:fs';
+import { delimiter, join, relative } from 'node:path';
+import { inParallel } from '../lib/in-parallel.ts';
+import { skerryBin } from '../lib/region-node.ts';
+import type { Report } from '../lib/scenario.ts';
+import { apiAddress } from './cluster/api.ts';
+import { startCertManager } from './cluster/cert-manager.ts';
+import { defineResource, startControlPlane } from './cluster/control-plane.ts';
+import { imageRepository, Kubelet } from './cluster/kubelet.ts';
+import { Network, resolvConf } from './cluster/network.ts';
+import { prioritize } from './cluster/processes.ts';
+import { rows, shortRows } from './rows/index.ts';
+import { Trial, type Cluster, type Row } from './trial.ts';
+
+export interface BedOptions {
+  readonly repository: string;
+  readonly previousRelease: string | null;
+  readonly programs: string;
+  /** Receives the logs and `report.json`. */
+  readonly logs: string;
+  readonly rows: readonly string[];
+  readonly isShort: boolean;
+  /** The caller's network namespace, which this process must not share. */
+  readonly outerNetwork: string;
+}
+
+/** A row keeps almost half a core busy, so four would saturate two cores and lengthen each other's gaps. */
+const concurrentRows = 3;
+
+const options = JSON.parse(process.argv[2] ?? '') as BedOptions;
+if (process.pid !== 1 || readlinkSync('/proc/self/ns/net') === options.outerNetwork)
+  throw new Error('the test bed changes addresses and mounts, so it needs its own namespaces: use npm run faults');
+
+const cluster = await startCluster(options);
+prioritize(process.pid);
+const chosen = [...rows, ...shortRows].filter(({ name }) => options.rows.includes(name));
+const reports = await inParallel({ count: chosen.length, open: concurrentRows }, (index) =>
+  new Trial(cluster, chosen[index] as Row).run(),
+);
+const report: Report = {
+  figures: reports.flatMap(({ figures }) => figures),
+  violations: reports.flatMap(({ violations }) => violations),
+};
+writeFileSync(join(options.logs, 'report.json'), JSON.stringify(report));
+process.exit(0);
+
+async function startCluster({ repository, previousRelease, programs, logs, isShort }: BedOptions): Promise<Cluster> {
+  const state = join(logs, 'state');
+  mkdirSync(state);
+  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', state]);
+  execFileSync('ip', ['link', 'set', 'lo', 'up']);
+  // The loopback device takes every address of these two ranges, for Services and for pods.
+  for (const range of [`${apiAddress}/16`, '10.244.0.1/16']) execFileSync('ip', ['address', 'add', range, 'dev', 'lo']);
+  writeFileSync(join(state, 'resolv.conf'), resolvConf('default'));
+  execFileSync('mount', ['--bind', join(state, 'resolv.conf'), '/etc/resolv.conf']);
+
+  const directories = { programs, state, logs };
+  const api = await startControlPlane(directories);
+  // Most of a run is spent waiting for the DNS cache. CoreDNS keeps records for 30 s by default.
+  const network = await Network.start(api, isShort ? 3_000 : 30_000);
+  const images = {
+    '0.3.0': { directory: repository, command: relative(repository, skerryBin) },
+    // The 0.2 chart's appVersion, and so its default tag, is 0.1.0.
+    ...(previousRelease === null
+      ? {}
+      : { '0.1.0': { directory: previousRelease, command: 'packages/cli/bin/skerry.mjs' } }),
+  };
+  const kubelet = await Kubelet.start({ ...directories, api, network, images });
+  await startCertManager(api, state);
+  for (const kind of ['ServiceMonitor', 'PrometheusRule'])
+    await defineResource(api, 'monitoring.coreos.com', { kind, scope: 'Namespaced' });
+  const say = (line: string): void => void process.stdout.write(`${line}\n`);
+  say(`the control plane started in ${Math.round(process.uptime())} s`);
+  return {
+    ...directories,
+    api,
+    network,
+    kubelet,
+    repository,
+    previousRelease,
+    isShort,
+    env: operatorEnvironment(state, programs),
+    say,
+  };
+}
+
+/** The API server cannot forward `kubectl exec` without a real kubelet, so a wrapper runs it in the container directly. */
+function operatorEnvironment(state: string, programs: string): NodeJS.ProcessEnv {
+  const bin = join(state, 'bin');
+  mkdirSync(bin);
+  const kubectl = `if [ "$1 $3 $5" = '-n exec --' ]; then script="${state}/exec/$2_$4"; shift 5; exec sh "$script" "$@"; fi
+exec "${programs}/kubectl" "$@"`;
+  const scripts = { kubectl, skerry: `exec "${process.execPath}" "${skerryBin}" "$@"` };
+  for (const [name, text] of Object.entries(scripts))
+    writeFileSync(join(bin, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  const PATH = [bin, programs, process.env['PATH']].join(delimiter);
+  return { PATH, HOME: join(state, 'operator'), KUBECONFIG: join(state, 'kubeconfig'), IMAGE: imageRepository };
+}

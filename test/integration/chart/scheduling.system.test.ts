@@ -1,0 +1,28 @@
+import { describe, expect, test } from 'vitest';
+import { hasHelm, render } from './chart.ts';
+
+function podSpecOf(values: readonly string[]): object {
+  return (render(values)['StatefulSet'] as { spec: { template: { spec: object } } }).spec.template.spec;
+}
+
+describe.skipIf(!hasHelm)('the pods of the chart (skipped without helm)', () => {
+  test('have pull secrets and scheduling constraints only if the values set them', () => {
+    const plain = podSpecOf([]);
+    for (const name of ['imagePullSecrets', 'nodeSelector', 'tolerations', 'affinity'])
+      expect(plain).not.toHaveProperty(name);
+    expect(
+      podSpecOf([
+        'imagePullSecrets[0].name=registry',
+        'nodeSelector.disk=ssd',
+        'tolerations[0].operator=Exists',
+        'affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=rack',
+      ]),
+    ).toEqual({
+      ...plain,
+      imagePullSecrets: [{ name: 'registry' }],
+      nodeSelector: { disk: 'ssd' },
+      tolerations: [{ operator: 'Exists' }],
+      affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] } },
+    });
+  });
+});

@@ -1,0 +1,89 @@
+import { connect, type Client, type ConnectOptions } from '@skerry/client';
+import { election, lock, type Waiting } from '@skerry/recipes';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from './dev-process.ts';
+
+const eventually = { timeout: 30_000 };
+const accessToken = 'the-token-to-begin-with';
+let dev: DevProcess;
+
+beforeAll(async () => {
+  dev = new DevProcess(await freeBasePort(), ['--nodes', '1,1,1'], { SKERRY_BOOTSTRAP_TOKEN: accessToken });
+  dev.commandEnv = { SKERRY_ACCESS_TOKEN: accessToken };
+  await dev.ready();
+}, 120_000);
+afterAll(() => dev.stop());
+
+function urlOf(region: number): string {
+  return `ws://${new URL(dev.nodes()[region - 1]?.client ?? '').host}`;
+}
+
+async function clientOf(region: number, options: Partial<ConnectOptions> = {}): Promise<Client> {
+  const db = await connect({ endpoints: [urlOf(region)], accessToken, ...options });
+  onTestFinished(() => db.close());
+  return db;
+}
+
+test('skerry lock --global excludes another region and names the holder, and a regional lock warns', async () => {
+  const hold = await lock(await clientOf(1), 'job', { scope: 'global', holder: 'web-1' });
+  const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> =>
+    dev.skerry('lock', 'job', '--endpoint', urlOf(2), ...words, '--', 'printenv', 'SKERRY_LOCK_TOKEN');
+  expect(await skerry('--global', '--no-wait')).toEqual({
+    code: 2,
+    out: '',
+    err: 'refused: web-1 holds the lock job\n',
+  });
+  expect(await hold.release()).toBe(true);
+  const next = await skerry('--global');
+  expect(next.code).toBe(0);
+  expect(next.out.trim() > hold.token).toBe(true);
+  expect((await skerry('--global', '--ttl', '16000')).err).toMatch(/at most 15000 ms, not 16000/);
+  expect(await skerry('--global', '--home', 'region-9')).toEqual({
+    code: 2,
+    out: '',
+    err: expect.stringContaining('no region named region-9 is known') as string,
+  });
+  expect((await skerry()).err).toMatch(/^Warning: this lock excludes only clients of region-2/);
+  expect(await skerry('--home', 'region-2')).toMatchObject({ code: 0, err: '' });
+});
+
+test('a token that is limited to the prefix of a lock can take that global lock and no other', async () => {
+  await dev.skerry('access', 'role', 'set', 'nightly', '--allow', 'read,write,watch:skerry/lock/nightly');
+  const limited = (await dev.skerry('access', 'token', 'create', 'nightly', '--role', 'nightly')).out.trim();
+  for (const region of [1, 2, 3])
+    await vi.waitFor(
+      async () => (await clientOf(region, { accessToken: limited })).get('skerry/lock/nightly'),
+      eventually,
+    );
+  const db = await clientOf(1, { accessToken: limited });
+  expect(await (await lock(db, 'nightly', { scope: 'global' })).release()).toBe(true);
+  await expect(lock(db, 'other', { scope: 'global' })).rejects.toMatchObject({ code: 'FORBIDDEN' });
+});
+
+test('a global lock fails clearly if the client may not look for other regions', async () => {
+  await expect(lock(await clientOf(1, { discover: false }), 'job', { scope: 'global' })).rejects.toMatchObject({
+    code: 'REGION_UNKNOWN',
+    detail: expect.stringContaining('needs a majority of the voting regions') as string,
+  });
+});
+
+test('when a region dies, a global leader moves by itself, and a regional lock waits for a new home', async () => {
+  const [first, second, survivor] = [await clientOf(1), await clientOf(2), await clientOf(1)];
+  const elect = (db: Client, name: string): ReturnType<typeof election> => election(db, 'e', name, { scope: 'global' });
+  const old = await elect(first, 'first').campaign({ ttlMs: 3_000 });
+  const waits: Waiting[] = [];
+  const campaign = elect(second, 'second').campaign({ onWait: (waiting) => waits.push(waiting) });
+  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'held', holder: 'first' });
+  await first.close();
+  await dev.skerry('chaos', 'kill', 'region-1-1');
+  const { token } = await campaign;
+  expect(token > old.token).toBe(true);
+  expect(await elect(survivor, 'observer').leader()).toEqual({ candidate: 'second', token });
+
+  const regional = lock(survivor, 'report', { onWait: (waiting) => waits.push(waiting) });
+  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'unavailable', regions: ['region-1'] });
+  survivor.setHome('region-2');
+  expect((await regional).held).toBe(true);
+  expect(await lock(second, 'report', { wait: false })).toBeNull();
+});

@@ -1,0 +1,98 @@
+import { connect, type Client, type ConnectOptions } from '@skerry/client';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from './dev-process.ts';
+
+const everywhere = ['region-1', 'region-2', 'region-3'];
+let dev: DevProcess;
+
+beforeAll(async () => {
+  dev = new DevProcess(await freeBasePort(), ['--nodes', '1,1,1']);
+  await dev.ready();
+}, 120_000);
+afterAll(() => dev.stop());
+
+function urlOf(region: number, scheme: string): string {
+  return `${scheme}://${new URL(dev.nodes()[region - 1]?.client ?? '').host}`;
+}
+
+async function clientOf(region: number, options: Partial<ConnectOptions> = {}): Promise<Client> {
+  const db = await connect({ endpoints: [urlOf(region, 'ws')], failover: false, ...options });
+  onTestFinished(() => db.close());
+  return db;
+}
+
+test('the client waits for regions by default, for receipts and in a barrier', async () => {
+  const [db, far] = [await clientOf(1, { regions: 'all' }), await clientOf(3)];
+  expect(await db.counter('hits').add(2)).toMatchObject({ valid: true, replicatedTo: everywhere });
+  expect((await far.counter('hits').get()).value).toBe(2n);
+  expect(await db.set('plain', 'v', { regions: 1 })).not.toHaveProperty('replicatedTo');
+  const { receipt = '' } = await db.set('first', 'v', { consistent: false });
+  expect(await db.receipt(receipt).wait({ regions: 3 })).toMatchObject({ state: 'promoted', replicatedTo: everywhere });
+  await db.set('second', 'v', { consistent: false });
+  expect(await db.replicated({ regions: 'all' })).toMatchObject({ valid: true, replicatedTo: everywhere });
+  expect((await far.get('second')).value).toBe('v');
+  for (const options of [{ regions: 4 }, { regions: 2, consistent: false }])
+    await expect(db.set('rejected', 'v', options)).rejects.toMatchObject({ code: 'BAD_REQUEST', definite: true });
+  await expect(db.get('plain', { regions: 0 })).rejects.toThrow(TypeError);
+  expect((await db.get('rejected')).value).toBeNull();
+});
+
+test('every type waits for regions, also in a repeated call that has nothing left to write', async () => {
+  const db = await clientOf(1);
+  const options = { regions: 'all' } as const;
+  // The type is refused until the regions have announced their versions to each other.
+  await vi.waitFor(() => db.boundedCounter('types/stock').add(100), 30_000);
+  const edit = (): Promise<unknown> => db.document('types/note').change((draft) => void (draft['a'] = 1), options);
+  const responses = await Promise.all([
+    db.swap('types/swapped', 'v', null, options),
+    db.delete('types/deleted', options),
+    db.setOf('types/set').add('a', options),
+    db.flag('types/flag').enable(options),
+    db.multi('types/multi').set('a', { context: null, ...options }),
+    db.boundedCounter('types/stock').take(1, options),
+    db.txn({ then: [{ set: 'types/txn', value: 'v' }] }, options),
+    edit(),
+    edit(),
+  ]);
+  for (const response of responses) expect(response).toMatchObject({ valid: true, replicatedTo: everywhere });
+  const far = await clientOf(3, options);
+  expect((await far.list('types/')).entries).toHaveLength(7);
+  expect(await db.deletePrefix('types/', options)).toMatchObject({ deleted: 7, timeout: false });
+  const repeated = await fetch(`${urlOf(1, 'http')}/v1/kv?prefix=types%2F&regions=all`, { method: 'DELETE' });
+  expect(await repeated.json()).toMatchObject({ deleted: 0 });
+});
+
+test('region evict names the locks that it would free', async () => {
+  const far = await clientOf(3);
+  const lease = await far.lease(60_000, { key: 'held' });
+  await far.set('held', 'v', { lease: lease.id, regions: 'all' });
+  const { out } = await dev.skerry('region', 'evict', 'region-3', '--dry-run', '--home', 'region-1');
+  expect(out).toContain('which are deleted: 1 (held)');
+  await lease.revoke();
+});
+
+test('HTTP and the command line wait for regions, and the voters follow evictions', async () => {
+  const put = (query: string): Promise<Response> =>
+    fetch(`${urlOf(1, 'http')}/v1/kv/app%2Fmode?${query}`, { method: 'PUT', body: 'fast' });
+  const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> => dev.skerry(...words, '--home', 'region-1');
+  expect(await (await put('regions=all')).json()).toMatchObject({ valid: true, replicatedTo: everywhere });
+  expect((await put('regions=2&consistent=false')).status).toBe(400);
+  expect(await skerry('region', 'sync')).toMatchObject({ code: 0, out: `replicated to ${everywhere.join(', ')}\n` });
+  expect((await skerry('check', 'convergence', '--prefix', 'app/')).out).toMatch(/^equal: 1 key /);
+
+  await dev.skerry('chaos', 'kill', 'region-3-1');
+  expect(await (await put('regions=all&timeout=200')).json()).toMatchObject({ status: 504, outcome: 'applied' });
+  expect((await skerry('kv', 'set', 'k', 'v', '--wait-regions', 'majority')).out).toMatch(
+    /regions region-1,region-2\n/,
+  );
+  expect((await skerry('region', 'sync', '--timeout', '1s')).code).toBe(3);
+  await skerry('region', 'evict', 'region-3');
+  await expect.poll(async () => (await skerry('region', 'ls')).out, { timeout: 60_000 }).toMatch(/^region-3 .* no$/m);
+
+  await dev.skerry('chaos', 'kill', 'region-2-1');
+  expect((await skerry('region', 'evict', 'region-2')).err).toMatch(/have not changed yet.*--force/);
+  const forced = await skerry('region', 'evict', 'region-2', '--force');
+  expect(forced.err).toMatch(/without a majority[^]*are now region-1 /);
+  expect(await skerry('kv', 'get', 'k', '--wait-regions', 'majority')).toMatchObject({ code: 0, out: 'v\n' });
+});

@@ -1,0 +1,66 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { Program, singleNode, skerry, temporaryDirectory } from './program.ts';
+
+// Tests cannot start systemd, so these apply the unit's settings themselves.
+const unit = readFileSync(new URL('../../../infra/systemd/skerry.service', import.meta.url), 'utf8');
+const isLinux = process.platform === 'linux';
+const hasCompiler = isLinux && spawnSync('cc', ['--version']).status === 0;
+
+function setting(section: 'Unit' | 'Service', name: string): string {
+  const text = unit.split(/^\[/m).find((part) => part.startsWith(`${section}]`)) ?? '';
+  return new RegExp(`^${name}=(.*)$`, 'm').exec(text)?.[1] ?? '';
+}
+
+/** Splits a command line and replaces its variables, as systemd does. */
+function commandOf(line: string, mainPid: number): string[] {
+  const words = Array.from(line.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
+  return words.map((word) =>
+    word.replace(/\$\$|^\$MAINPID$|\$\{MAINPID\}/g, (found) => (found === '$$' ? '$' : String(mainPid))),
+  );
+}
+
+// The seccomp filter is a C program.
+test.skipIf(!hasCompiler)(
+  "a node listens on 0.0.0.0 with only the unit's address families (skipped without Linux and cc)",
+  async () => {
+    const directory = temporaryDirectory();
+    const restrict = join(directory, 'restrict');
+    const families = setting('Service', 'RestrictAddressFamilies').replaceAll(' ', ',');
+    execFileSync('cc', [`-DALLOWED=${families}`, '-o', restrict, join(import.meta.dirname, 'deny-address-families.c')]);
+    const node = new Program([restrict, ...skerry, 'server'], {
+      ...singleNode(directory),
+      SKERRY_HOST: '0.0.0.0',
+      SKERRY_BOOTSTRAP_TOKEN: crypto.randomUUID(),
+      SKERRY_ADVERTISE_CLIENT_URL: 'ws://127.0.0.1:1',
+      SKERRY_ADVERTISE_PEER_URL: 'ws://127.0.0.1:2',
+      SKERRY_ADVERTISE_ADMIN_URL: 'http://127.0.0.1:3',
+    });
+    await node.prints('node started');
+    node.process.kill('SIGTERM');
+    expect(await node.ended, node.output).toBe(0);
+  },
+);
+
+test.skipIf(!isLinux)('a node survives a reload before any of its code has run (skipped without Linux)', async () => {
+  // The shell stands in for the time that Node.js needs to start.
+  const node = new Program(
+    ['sh', '-c', 'sleep 0.3; exec "$@"', 'sh', ...skerry, 'server'],
+    singleNode(temporaryDirectory()),
+  );
+  const reload = new Program(commandOf(setting('Service', 'ExecReload'), node.process.pid as number));
+  expect(await reload.ended, reload.output).toBe(0);
+  await node.prints('settings reloaded');
+});
+
+test.skipIf(!isLinux)('a reload fails if the node exits during its start (skipped without Linux)', async () => {
+  const node = new Program(['sleep', '0.3']);
+  const reload = new Program(commandOf(setting('Service', 'ExecReload'), node.process.pid as number));
+  expect([await node.ended, await reload.ended]).toEqual([0, 1]);
+});
+
+test('the unit sends SIGTERM only to the node, and restarts it however often it fails', () => {
+  expect([setting('Service', 'KillMode'), setting('Unit', 'StartLimitIntervalSec')]).toEqual(['mixed', '0']);
+});

@@ -1,0 +1,47 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { repository } from './project.ts';
+
+const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
+
+/** The packages, as `name version`, that the bundler's comments name in the JavaScript of a directory of `dist`. */
+function bundledIn(directory: string): string[] {
+  const files = readdirSync(join(repository, 'dist', directory), { recursive: true, encoding: 'utf8' });
+  const found = files
+    .filter((file) => /\.[cm]?js$/.test(file))
+    .flatMap((file) => [
+      ...read(join('dist', directory, file)).matchAll(/^\/\/ node_modules\/\.pnpm\/(.+?)@([^/_]+)/gm),
+    ])
+    .map(([, name = '', version]) => `${name.replace('+', '/')} ${version}`);
+  return [...new Set(found)];
+}
+
+const inNodeCode = (): string[] => [...bundledIn('skerry'), ...bundledIn('library')];
+const noticed = (): string[] => read('dist/skerry/notices.txt').match(/^[@a-z]\S* \d+\.\d+\.\S+(?=: )/gm) ?? [];
+
+test('notices.txt has the licenses of the packages in the program, the library and the console', () => {
+  expect(inNodeCode().length).toBeGreaterThan(50);
+  expect(noticed()).toEqual(expect.arrayContaining(inNodeCode()));
+  for (const name of ['preact', 'uplot', '@zag-js/tree-view', '@automerge/automerge'])
+    expect(read('dist/skerry/notices.txt')).toMatch(new RegExp(`^${name} \\S+: MIT\\n(.*\\n){1,6}.*Copyright`, 'm'));
+});
+
+test('the CycloneDX SBOM lists the same packages', () => {
+  const { bomFormat, components } = JSON.parse(read('dist/skerry/sbom.cdx.json')) as {
+    bomFormat: string;
+    components: { name: string; version: string; purl: string }[];
+  };
+  expect(bomFormat).toBe('CycloneDX');
+  expect(components.map(({ name, version }) => `${name} ${version}`)).toEqual(noticed());
+  expect(components.map(({ purl }) => purl)).toContainEqual(expect.stringMatching(/^pkg:npm\/%40zag-js\/tree-view@\d/));
+});
+
+test('no declared dependency is also bundled into the code that Node.js runs', () => {
+  const { dependencies } = JSON.parse(read('package.json')) as { dependencies: object };
+  expect(inNodeCode().filter((id) => (id.split(' ')[0] ?? '') in dependencies)).toEqual([]);
+});
+
+test.each(['client', 'recipes', 'config'])('@skerry/%s bundles no third-party code, so it needs no notices', (name) => {
+  expect(bundledIn(name)).toEqual([]);
+});

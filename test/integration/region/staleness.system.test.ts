@@ -1,0 +1,55 @@
+import { connect } from '@skerry/client';
+import { expect, onTestFinished, test } from 'vitest';
+import { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import { endpointOf, skerry } from '../cli/in-process.ts';
+
+test('local reads report their staleness, and maxStalenessMs rejects them on a partitioned node', async () => {
+  const region = await TestRegion.start(['a', 'b', 'c']);
+  onTestFinished(() => region.stop());
+  await region.untilLed();
+  const urls = region.running().map(({ server }) => server.clientUrl);
+  const db = await connect({ endpoints: urls.slice(0, 1) });
+  onTestFinished(() => db.close());
+  await db.set('k', 'v');
+  const within = (maxStalenessMs: number) => ({ consistent: false, maxStalenessMs });
+  const stalenessMs = expect.any(Number) as unknown;
+  expect(await db.get('k', within(60_000))).toMatchObject({ value: 'v', stalenessMs });
+  expect(await db.list('', within(60_000))).toMatchObject({ stalenessMs });
+  expect(await db.get('k', { maxStalenessMs: 0 })).not.toHaveProperty('stalenessMs');
+
+  // No node keeps a majority, so it does not matter which one the client uses.
+  await region.order('a', '/chaos/cut', { peers: ['b', 'c'] });
+  await region.order('b', '/chaos/cut', { peers: ['c'] });
+  await expect
+    .poll(async () => (await db.get('k', { consistent: false })).stalenessMs, { timeout: 10_000 })
+    .toBeGreaterThan(600);
+  await expect(db.get('k', within(300))).rejects.toMatchObject({ code: 'TOO_STALE' });
+  await expect(db.list('', within(300))).rejects.toMatchObject({ code: 'TOO_STALE' });
+  await expect(db.counter('c').get(within(300))).rejects.toMatchObject({ code: 'TOO_STALE' });
+
+  for (const path of ['kv/k', 'kv']) {
+    const url = `${urls[0]?.replace('ws:', 'http:')}/v1/${path}?consistent=false`;
+    const served = await fetch(url);
+    expect(await served.json()).toMatchObject({ stalenessMs: Number(served.headers.get('skerry-staleness-ms')) });
+    const rejected = await fetch(`${url}&maxStalenessMs=300`);
+    expect([rejected.status, await rejected.json()]).toMatchObject([503, { code: 'TOO_STALE' }]);
+  }
+});
+
+test('a region whose only peer is unreachable marks reads behind until it is declared the first', async () => {
+  const absent = await TestRegion.plan(['x']);
+  onTestFinished(() => absent.stop());
+  const regions = [{ region: 'region-2', urls: [`ws://127.0.0.1:${absent.node('x').ports[1]}`] }];
+  const region = await TestRegion.start(['a'], { regions });
+  onTestFinished(() => region.stop());
+  await region.untilReady('a');
+  const db = await connect({ endpoints: region.running().map(({ server }) => server.clientUrl) });
+  onTestFinished(() => db.close());
+  expect(await db.get('k')).toMatchObject({ valid: true, value: null, behind: true });
+  expect(await db.list('')).toMatchObject({ entries: [], behind: true });
+  expect((await skerry(endpointOf(region, 'a'), ['get', 'k'])).err).toMatch(/^Warning: .* is behind/);
+  expect(await region.readiness('a', 'synced')).toMatchObject({ status: 503 });
+  expect(await skerry(endpointOf(region, 'a'), ['region', 'declare-first'])).toMatchObject({ code: 0, err: '' });
+  expect(await db.get('k')).not.toHaveProperty('behind');
+  expect(await region.readiness('a', 'synced')).toMatchObject({ status: 200 });
+});
