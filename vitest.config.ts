@@ -8,10 +8,11 @@ import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } fro
  *   *.system.test.ts          npm run test:system   real sockets, disks, timers and programs
  *   *.timed.system.test.ts    the same, and npm run soak, which also asserts their times
  *   *.soak.test.ts            npm run soak          long tests
+ *   *.compat.test.ts          npm run compat        slow etcd and Consul clients; it also runs the system tests in test/compat
  *
  * The projects within a tier differ only in how their files are scheduled.
  */
-const otherTiers = '**/*.{check,system,soak}.test.ts';
+const otherTiers = '**/*.{check,system,soak,compat}.test.ts';
 const integration = 'test/integration/**';
 
 /** These tests mostly wait and share no port, so their files can run concurrently. */
@@ -67,6 +68,7 @@ export default defineConfig({
         testTimeout: 600_000,
         ...serially(3),
       }),
+      project('compat', { include: all('.compat'), testTimeout: 600_000, ...serially(4) }),
     ],
   },
 });

@@ -1,0 +1,113 @@
+// Declares the tests that become the rows of the table that `npm run compat` prints.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test, type TestContext } from 'vitest';
+import { compatProgram, isInstalled } from '../../../infra/lib/compat-programs.mjs';
+import { outputOf, Program, type ProgramOptions } from './programs.ts';
+import { startConsul, startEtcd, type Protocol } from './servers.ts';
+import { Skerry, type SkerryOptions } from './skerry.ts';
+
+declare module 'vitest' {
+  interface TaskMeta {
+    compat?: { client: string; version: string; scenario: string; server: ServerKind; detail?: string };
+  }
+}
+
+/** The column of a test's result. A test that compares the two servers fills both. */
+export type ServerKind = 'real' | 'skerry' | 'both';
+
+export interface Row {
+  readonly client: string;
+  /** Completes a sentence that starts with the client's name. */
+  readonly scenario: string;
+  /** Names from `infra/lib/compat-programs.mjs`. The test is skipped if one is missing. */
+  readonly needs: readonly string[];
+  /** The default is the version of the first program in `needs`. */
+  readonly version?: string;
+  readonly timeoutMs?: number;
+}
+
+/** The resources of one test. They are released when the test ends, in reverse order. */
+export class Sandbox {
+  readonly directory: string = mkdtempSync(join(tmpdir(), 'skerry-compat-'));
+  readonly #context: TestContext;
+
+  constructor(context: TestContext) {
+    this.#context = context;
+    this.defer(() => rmSync(this.directory, { recursive: true, force: true }));
+  }
+
+  defer(release: () => void | Promise<void>): void {
+    this.#context.onTestFinished(release);
+  }
+
+  /** Stops a server when the test ends. */
+  async own<T extends { stop(): Promise<void> }>(starting: Promise<T>): Promise<T> {
+    const server = await starting;
+    this.defer(() => server.stop());
+    return server;
+  }
+
+  skerry(options?: SkerryOptions): Promise<Skerry> {
+    return this.own(Skerry.start(options));
+  }
+
+  /** Starts a program in {@link directory}. */
+  start(command: readonly string[], options: ProgramOptions = {}): Program {
+    const program = new Program(command, { cwd: this.directory, ...options });
+    this.defer(() => program.kill());
+    return program;
+  }
+
+  /** Resolves to the standard output of a program, and rejects unless it exits with 0. */
+  run(command: readonly string[], options: ProgramOptions = {}): Promise<string> {
+    return outputOf(this.start(command, options));
+  }
+
+  /** Adds a short text, such as a measurement, to the test's result in the table. */
+  report(detail: string): void {
+    const { compat } = this.#context.task.meta;
+    if (compat !== undefined) compat.detail = detail;
+  }
+}
+
+/** Declares one test, which starts its own servers. */
+export function compatTest(row: Row, server: ServerKind, body: (sandbox: Sandbox) => Promise<void>): void {
+  const { client, scenario, needs, timeoutMs } = row;
+  const programs = needs.map(compatProgram);
+  const missing = programs.filter((program) => !isInstalled(program)).map(({ name }) => name);
+  const version = row.version ?? programs[0]?.version ?? '';
+  const suffix = { real: ' on the real server', skerry: ' on Skerry', both: '' }[server];
+  const reason = missing.length === 0 ? '' : ` (skipped without ${missing.join(', ')})`;
+  const options = {
+    skip: missing.length > 0,
+    meta: { compat: { client, version, scenario, server } },
+    ...(timeoutMs === undefined ? {} : { timeout: timeoutMs }),
+  };
+  test(`${client} ${scenario}${suffix}${reason}`, options, (context) => body(new Sandbox(context)));
+}
+
+export interface Target {
+  /** `host:port` of the first node. */
+  readonly endpoint: string;
+  readonly endpoints: readonly string[];
+}
+
+/** Declares two tests with one body: against a new real server, and against a new Skerry region of three nodes. */
+export function onBothServers(
+  protocol: Protocol,
+  row: Row,
+  body: (sandbox: Sandbox, target: Target) => Promise<void>,
+): void {
+  const run = (sandbox: Sandbox, endpoints: readonly string[]): Promise<void> =>
+    body(sandbox, { endpoint: endpoints[0] ?? '', endpoints });
+  compatTest({ ...row, needs: [...new Set([...row.needs, protocol])] }, 'real', async (sandbox) => {
+    const server = await sandbox.own(protocol === 'etcd' ? startEtcd() : startConsul());
+    await run(sandbox, server.endpoints);
+  });
+  compatTest(row, 'skerry', async (sandbox) => {
+    const skerry = await sandbox.skerry({ protocols: [protocol] });
+    await run(sandbox, skerry.endpoints(protocol));
+  });
+}
