@@ -10,6 +10,7 @@ export {
 } from './errors.ts';
 export type * from './operations.ts';
 export type * from './answers.ts';
+export type * from './front-end.ts';
 export * from './history.ts';
 export * from './rollback.ts';
 export { bytesIn, contentBytes } from './contents.ts';

@@ -41,6 +41,9 @@ export interface ServerConfig {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly adminPort: number;
+  readonly etcdPort: number | null;
+  readonly consulPort: number | null;
+  readonly staleReadPrefixes: readonly string[];
   readonly peers: readonly PeerAddress[];
   readonly bootstrap: readonly string[];
   readonly join: boolean;
@@ -53,6 +56,7 @@ export interface ServerConfig {
   readonly advertiseClientUrl: string | null;
   readonly advertisePeerUrl: string | null;
   readonly advertiseAdminUrl: string | null;
+  readonly advertiseEtcdUrl: string | null;
   readonly allowedOrigins: readonly string[];
   readonly tlsCa: string | null;
   readonly tlsCert: string | null;
@@ -202,6 +206,26 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     7_112,
     'Port for health checks, metrics, the console and administration; 0 picks a free port.',
   ),
+  etcdPort: optional(
+    'number',
+    port.nullable(),
+    null,
+    'Port for the etcd v3 API; off if unset, and 0 picks a free port.',
+  ),
+  consulPort: optional(
+    'number',
+    port.nullable(),
+    null,
+    'Port for the Consul API; off if unset, and 0 picks a free port.',
+  ),
+  staleReadPrefixes: live(
+    optional(
+      'list',
+      z.array(z.string()),
+      [],
+      'Key prefixes under which etcd and Consul reads use the local copy when there is no quorum.',
+    ),
+  ),
   peers: optional(
     'peers',
     z.array(z.strictObject({ node: name, peerUrl: webSocketUrl })),
@@ -278,6 +302,12 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     null,
     'URL of the admin port. Defaults to the listen address. All three URLs are required when host is 0.0.0.0 or ::.',
   ),
+  advertiseEtcdUrl: optional(
+    'text',
+    webUrl.nullable(),
+    null,
+    "URL that etcd's member list reports for this node. Defaults to the host of the client URL, with etcdPort.",
+  ),
   allowedOrigins: live(
     optional(
       'list',
@@ -298,7 +328,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'boolean',
     z.boolean(),
     false,
-    'Require a client certificate signed by a CA in tlsCa on the client port (mutual TLS).',
+    'Require a client certificate signed by a CA in tlsCa on the client, etcd and Consul ports (mutual TLS).',
   ),
   bootstrapToken: live(
     optional(

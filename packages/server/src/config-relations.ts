@@ -46,7 +46,23 @@ export function relationProblems(config: ServerConfig): [keyof ServerConfig, str
     ]);
   if (config.peerLimits.frameBytesMax < 2 * config.limits.uncommittedBytesMax)
     problems.push(['peerLimits', 'frameBytesMax must be at least twice limits.uncommittedBytesMax']);
-  problems.push(...linkProblems(config), ...tlsProblems(config));
+  problems.push(...frontEndProblems(config), ...linkProblems(config), ...tlsProblems(config));
+  return problems;
+}
+
+function frontEndProblems(config: ServerConfig): [keyof ServerConfig, string][] {
+  const problems: [keyof ServerConfig, string][] = [];
+  const taken = new Set([config.clientPort, config.peerPort, config.adminPort]);
+  for (const field of ['etcdPort', 'consulPort'] as const) {
+    const port = config[field];
+    if (port === null) continue;
+    if (port !== 0 && taken.has(port))
+      problems.push([field, `must differ from the node's other ports, not be ${port}`]);
+    taken.add(port);
+    if (config.partitions > 1)
+      problems.push([field, `requires a region with one partition, but partitions is ${config.partitions}`]);
+    if (!config.history) problems.push([field, 'requires history, but history is false']);
+  }
   return problems;
 }
 

@@ -6,14 +6,13 @@ import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from './admin/face.ts';
 import { KeptRules } from './access/kept-rules.ts';
 import { NodeAccess } from './access/node-access.ts';
-import { Metrics } from './admin/metrics.ts';
 import { addRelay } from './admin/relay.ts';
 import { factsOf, reportNews } from './admin/reporter.ts';
 import { BackgroundScrub } from './background.ts';
-import { certificateMetrics } from './certificates.ts';
 import { ClientGateway } from './clients/gateway.ts';
 import { exposureOf } from './exposure.ts';
 import { fatalOf, type Fatal } from './fatal.ts';
+import { FrontEnds, type FrontEndUrls } from './front-ends/front-ends.ts';
 import { handOver, handOverMsMax } from './hand-over.ts';
 import { HttpApi } from './http/face.ts';
 import { joining, lostFolder, removed, starting, type Absence } from './folder/absence.ts';
@@ -31,6 +30,7 @@ import { PeerMesh } from './peers/mesh.ts';
 import type { BootstrapCheck } from './peers/bootstrap-check.ts';
 import { cryptoRandom } from './random.ts';
 import { LinkedRegions } from './region-link.ts';
+import { nodeMetrics } from './node-metrics.ts';
 import { advertisedUrls, contactsOf, helloOf, type NodeServerParts, type Urls } from './node-parts.ts';
 import { isOpen } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
@@ -52,6 +52,7 @@ export class NodeServer {
   readonly maintenance: Maintenance;
   readonly #gateway: ClientGateway;
   readonly #http: HttpApi;
+  readonly #frontEnds: FrontEnds;
   readonly #admin: FastifyInstance;
   readonly #scrub: BackgroundScrub;
   #reporter: NodeJS.Timeout | undefined;
@@ -68,7 +69,7 @@ export class NodeServer {
   #links: LinkedRegions | null = null;
   #peerListener: PeerListener | null = null;
   #directory: readonly DirectoryEntry[] = [];
-  #urls: Urls = { clientUrl: '', peerUrl: '', adminUrl: '' };
+  #urls: Urls & FrontEndUrls = { clientUrl: '', peerUrl: '', adminUrl: '' };
   #stopped: Promise<void> | null = null;
   /** What was told before the loop was there. */
   #storageFull = false;
@@ -112,7 +113,16 @@ export class NodeServer {
       callerOf,
       clusterNowMs,
     });
+    const forApis = {
+      requests: this.#requests,
+      access: this.access,
+      origins,
+      clusterNowMs,
+      countRequest: (operation: string) => this.#gateway.countRequest(operation),
+      countError: (code: ErrorCode) => this.#gateway.countError(code),
+    };
     this.#http = new HttpApi({
+      ...forApis,
       version,
       tls: tls(config.tlsClients ? 'required' : 'none'),
       region: config.region,
@@ -120,16 +130,16 @@ export class NodeServer {
       limits: clientLimits,
       valueBytesMax: config.limits.valueBytesMax,
       rollbackLimits: () => ({ ...config.limits, frameBytesMax: clientLimits.frameBytesMax }),
-      requests: this.#requests,
-      access: this.access,
-      origins,
-      clusterNowMs,
       seen: () => this.#replica?.seen() ?? { version: -1, partitions: [] },
       log,
-      countRequest: (operation) => this.#gateway.countRequest(operation),
-      countError: (code) => this.#gateway.countError(code),
     });
-    this.#standing = new Standing([this.#gateway, this.#http], log);
+    this.#frontEnds = new FrontEnds(parts, {
+      ...forApis,
+      status: () => this.status(),
+      directory: () => this.#directory,
+      regions: () => this.#regions(),
+    });
+    this.#standing = new Standing(this.#apis, log);
     this.maintenance = new Maintenance(parts, {
       requests: this.#requests,
       status: () => this.status(),
@@ -150,7 +160,18 @@ export class NodeServer {
       origins,
       requests: this.#requests,
       access: this.access,
-      metrics: this.#makeMetrics(),
+      metrics: nodeMetrics(parts, {
+        requests: this.#requests,
+        access: this.access,
+        gateway: this.#gateway,
+        http: this.#http,
+        frontEnds: this.#frontEnds,
+        maintenance: this.maintenance,
+        adminErrorCounts: this.#adminErrorCounts,
+        status: () => this.status(),
+        started: () => ({ replica: this.#replica, loop: this.#loop, mesh: this.#mesh, links: this.#links }),
+        recordsScrubbed: () => this.#scrub.recordsChecked,
+      }),
       status: () => this.status(),
       describe: () => this.#describe(),
       members: () => this.#directory,
@@ -185,9 +206,10 @@ export class NodeServer {
 
   /** What this node tells its peers of itself, at the moment. */
   get features(): readonly string[] {
-    if (this.#mesh === null && this.#bootstrapCheck !== null) return [...features, this.#bootstrapCheck.word];
-    if (!this.#joins) return features;
-    return [...features, emptyWords.waits, ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : [])];
+    const words = [...features, ...this.#frontEnds.words];
+    if (this.#mesh === null && this.#bootstrapCheck !== null) return [...words, this.#bootstrapCheck.word];
+    if (!this.#joins) return words;
+    return [...words, emptyWords.waits, ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : [])];
   }
 
   /** Takes connections from other regions; null: none are taken, or not yet. */
@@ -195,14 +217,15 @@ export class NodeServer {
     return this.#links?.carrier.upgrade ?? null;
   }
 
-  /** Opens the ports; returns what the replica is to announce. */
-  async listen(peerListener: PeerListener): Promise<Urls> {
+  /** Opens the ports, and returns their addresses. */
+  async listen(peerListener: PeerListener): Promise<Urls & FrontEndUrls> {
     const { config } = this.#parts;
     this.#peerListener = peerListener;
     await this.#http.app.listen({ host: config.host, port: config.clientPort });
     await this.#admin.listen({ host: config.host, port: config.adminPort });
     const ports = { client: this.#http.app.server, peer: peerListener.port, admin: this.#admin.server };
-    this.#urls = advertisedUrls(this.#parts, ports);
+    const urls = advertisedUrls(this.#parts, ports);
+    this.#urls = { ...urls, ...(await this.#frontEnds.listen(urls.clientUrl)) };
     return this.#urls;
   }
 
@@ -256,7 +279,10 @@ export class NodeServer {
           this.#links?.gate.overhear(messages);
           loop.receive(from, messages);
         },
-        met: (hello, theirs) => this.maintenance.met(hello, theirs),
+        met: (hello, theirs) => {
+          this.maintenance.met(hello, theirs);
+          this.#frontEnds.met(hello.node, theirs);
+        },
         linksChanged: () => this.maintenance.announce(),
         fail: (cause) => loop.fail(cause),
         // A member that was replaced is a stranger to those who were away meanwhile, and has all the same.
@@ -352,7 +378,7 @@ export class NodeServer {
     const isStopped = (): boolean => this.#loop?.stopped !== false;
     const sides = { node: this.#node, status: () => this.status(), isStopped, log };
     await handOver(this.#requests, { ...sides, msMax: Math.min(handOverMsMax, leftMs()) });
-    await Promise.all([this.#gateway, this.#http].map((api) => api.stop(leftMs(), () => this.#isRemoved)));
+    await Promise.all(this.#apis.map((api) => api.stop(leftMs(), () => this.#isRemoved)));
     this.#stopBackground();
     this.#loop?.saveApplied();
     this.#mesh?.stop();
@@ -385,8 +411,13 @@ export class NodeServer {
     this.#mesh?.terminate();
     this.#links?.carrier.terminate();
     void this.#http.terminate();
+    this.#frontEnds.terminate();
     void this.#admin.close();
     this.#admin.server.closeAllConnections();
+  }
+
+  get #apis(): readonly (ClientGateway | HttpApi | FrontEnds)[] {
+    return [this.#gateway, this.#http, this.#frontEnds];
   }
 
   get #isRemoved(): boolean {
@@ -433,49 +464,5 @@ export class NodeServer {
 
   #regions(): ReturnType<ReplicaLike['regions']> {
     return this.#replica?.regions() ?? [];
-  }
-
-  #makeMetrics(): Metrics {
-    const { config, storage } = this.#parts;
-    return new Metrics({
-      labels: { region: config.region, node: config.node },
-      status: () => this.status(),
-      regions: () => this.#regions(),
-      conflicts: () => this.#replica?.conflictCounts() ?? [],
-      storage: () => storage.stats(),
-      latencies: {
-        request_duration_seconds: () => this.#requests.latencies,
-        admission_queue_seconds: () => this.#requests.queueTime,
-        storage_sync_duration_seconds: () => this.#loop?.syncLatency,
-        commit_duration_seconds: () => this.#replica?.commitLatency,
-      },
-      numbers: () => ({
-        ...this.#replica?.metrics(),
-        ...this.#mesh?.metrics(),
-        ...this.maintenance.metrics(),
-        ...this.#links?.metrics(),
-        ...certificateMetrics(this.#parts.certificates),
-        client_connections: this.#gateway.connectionCount,
-        http_watches: this.#http.watchCount,
-        client_requests_open: this.#requests.count,
-        admission_queued: this.#requests.queuedCount,
-        load: this.#loop?.load.share ?? 0,
-        log_lines_dropped_total: this.#parts.logLinesDropped(),
-        loop_turns_total: this.#loop?.turns ?? 0,
-        storage_batches_open: this.#loop?.batchesOpen ?? 0,
-        storage_pending_seconds: storage.pendingForMs() / 1_000,
-        storage_records_scrubbed_total: this.#scrub.recordsChecked,
-      }),
-      counts: () => ({
-        client_requests_total: ['operation', this.#gateway.requestCounts],
-        client_request_errors_total: ['code', this.#gateway.errorCounts],
-        admission_rejected_total: ['queue', this.#requests.rejections],
-        client_goodbyes_total: ['code', this.#gateway.goodbyeCounts],
-        admin_request_errors_total: ['code', this.#adminErrorCounts],
-        peer_refusals_total: ['code', this.#mesh?.refusals()],
-        link_refusals_total: ['code', this.#links?.carrier.refusals()],
-        rate_limited_total: ['token', this.access.table.refusals],
-      }),
-    });
   }
 }

@@ -18,6 +18,7 @@ import {
   writeWhole,
   type Past,
 } from './folder/past.ts';
+import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './log.ts';
 import { NodeServer, type NodeStorage, type Urls } from './node-server.ts';
 import { listenForPeers } from './peers/listener.ts';
@@ -27,7 +28,7 @@ import { reload } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
 
 /** A node that takes part. */
-export interface RunningServer extends Urls {
+export interface RunningServer extends Urls, FrontEndUrls {
   status(): NodeStatus;
   /** Takes up those settings that may change while it runs, as far as `read` finds others; see {@link reload}. */
   reload(read: () => Promise<ServerConfig>): Promise<void>;
@@ -213,13 +214,14 @@ interface EarlyEvents {
 }
 
 function replicaOptions(config: ServerConfig, storage: NodeStorage, urls: Urls): ReplicaOptions {
+  const { clientUrl, peerUrl, adminUrl } = urls;
   return {
     node: nodeId(config.node),
     region: regionId(config.region),
     replica: storage.identity.replica,
     partitionCount: config.partitions,
     bootstrap: config.bootstrap.length === 0 ? null : config.bootstrap.map(nodeId),
-    urls,
+    urls: { clientUrl, peerUrl, adminUrl },
     regions: config.regions.map(({ region, urls: contacts }) => ({ region: regionId(region), urls: contacts })),
     linkHasLog: linkHasLog(config),
     ...(config.replication === 0 ? {} : { replication: config.replication }),

@@ -17,6 +17,8 @@ interface DevFlags {
   readonly link: 'direct' | 'nats';
   readonly open?: boolean;
   readonly tls?: boolean;
+  readonly etcd?: boolean;
+  readonly consul?: boolean;
   readonly output?: OutputFormat;
 }
 
@@ -59,7 +61,7 @@ export function devCommand(context: CliContext, run: typeof runDev = runDev): Co
     )
     .option(
       '--base-port <port>',
-      'base port; node n of region r uses three ports starting at base + 100*r + 10*n',
+      'base port; node n of region r uses the ports starting at base + 100*r + 10*n',
       parseCount,
       7_000,
     )
@@ -70,6 +72,8 @@ export function devCommand(context: CliContext, run: typeof runDev = runDev): Co
     )
     .option('--open', 'open the console in a browser when the cluster is ready')
     .option('--tls', 'use TLS for all connections, with certificates generated in the data directory')
+    .option('--etcd', 'serve the etcd v3 API on every node, at the client port plus 3')
+    .option('--consul', 'serve the Consul API on every node, at the client port plus 4')
     .addHelpText(
       'after',
       `
@@ -81,13 +85,14 @@ Examples:
   skerry dev
   skerry dev --nodes 5,3,1
   skerry dev --link nats
+  skerry dev --etcd --consul
   skerry dev --regions 1 --replication 3 --base-port 8000 --data .skerry/scaling
   skerry dev --regions 1 --scale 3..7 --base-port 8000 --data .skerry/scaling
   skerry dev --regions 1 --nodes 5 --base-port 9000 --data /var/tmp/five`,
     );
   return onRun<DevFlags>(context, command, (flags) => {
     const dataDir = dataDirOf(flags.data, context.terminal.env);
-    const { scale, basePort, link, open = false, tls = false } = flags;
+    const { scale, basePort, link, open = false, tls = false, etcd = false, consul = false } = flags;
     const { replication = scale === undefined ? undefined : defaultCopies } = flags;
     const { partitions = replication === undefined ? 1 : placedPartitions } = flags;
     const options = {
@@ -99,6 +104,8 @@ Examples:
       link,
       open,
       ...(tls ? { tls } : {}),
+      ...(etcd ? { etcd } : {}),
+      ...(consul ? { consul } : {}),
       ...(scale === undefined ? {} : { scale }),
       json: resolveOutput(flags, context.terminal.env) === 'json',
     };

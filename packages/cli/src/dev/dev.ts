@@ -16,6 +16,7 @@ import {
   certificateFolder,
   clientUrl,
   devCluster,
+  frontEndUrls,
   peerUrl,
   natsPort,
   readyReport,
@@ -230,6 +231,9 @@ function nodeTable(regions: readonly DevRegion[], options: DevOptions): string {
       { heading: 'NODE', cell: (node) => node.name },
       { heading: 'CLIENTS', cell: clientUrl },
       { heading: 'ADMINISTRATION', cell: adminUrl },
+      ...(['etcd', 'consul'] as const)
+        .filter((name) => options[name] === true)
+        .map((name) => ({ heading: name.toUpperCase(), cell: (node: DevNode) => frontEndUrls(node)[name] ?? '' })),
       { heading: 'LOG', cell: (node) => node.logFile },
     ],
   );
@@ -279,6 +283,8 @@ export function serverArguments(node: DevNode, regions: readonly DevRegion[], op
     ['--client-port', String(node.clientPort)],
     ['--peer-port', String(node.peerPort)],
     ['--admin-port', String(node.adminPort)],
+    node.etcdPort === undefined ? [] : ['--etcd-port', String(node.etcdPort)],
+    node.consulPort === undefined ? [] : ['--consul-port', String(node.consulPort)],
     node.isAdded === true ? ['--join'] : ['--bootstrap', founders.map(({ name }) => name).join(',')],
     ...(others.length === 0
       ? []

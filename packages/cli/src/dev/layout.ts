@@ -17,6 +17,9 @@ export interface DevOptions {
   readonly basePort: number;
   /** All connections are encrypted, with certificates that are made for them. Default false. */
   readonly tls?: boolean;
+  /** Every node also serves the etcd API, or the Consul API. Default false. */
+  readonly etcd?: boolean;
+  readonly consul?: boolean;
 }
 
 /** Where one node of the dev cluster listens and keeps its data. Every address is on the loopback interface. */
@@ -26,6 +29,8 @@ export interface DevNode {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly adminPort: number;
+  readonly etcdPort?: number;
+  readonly consulPort?: number;
   readonly dataDir: string;
   readonly logFile: string;
   /** Absent: it speaks no TLS. */
@@ -46,8 +51,8 @@ const host = '127.0.0.1';
 const nodesMax = 9;
 
 /**
- * Region r, node n (both from 1) listens at base + 100·r + 10·n, +1 for peers, +2 for administration. `added`: names of
- * nodes beyond those that the options ask for.
+ * Region r, node n (both from 1) listens at base + 100·r + 10·n, +1 for peers, +2 for administration, +3 for etcd
+ * and +4 for Consul. `added`: names of nodes beyond those that the options ask for.
  */
 export function planDevCluster(options: DevOptions, added: readonly string[] = []): DevRegion[] {
   requireInteger('--regions', options.sizes.length, 1, 99);
@@ -55,7 +60,9 @@ export function planDevCluster(options: DevOptions, added: readonly string[] = [
   requireInteger('--partitions', options.partitions, 1, 1_024);
   if (options.replication !== undefined) requireInteger('--replication', options.replication, 1, nodesMax);
   requireInteger('--base-port', options.basePort, 1, 65_535);
-  const portMax = Math.max(...options.sizes.map((size, i) => options.basePort + 100 * (i + 1) + 10 * size + 2));
+  if ((options.etcd === true || options.consul === true) && options.partitions > 1)
+    throw new CliError(`--etcd and --consul require one partition, not ${options.partitions}: add --partitions 1`);
+  const portMax = Math.max(...options.sizes.flatMap((n, i) => portsOf(planNode(options, { r: i + 1, n }))));
   if (portMax > 65_535)
     throw new CliError(`the last node would listen on port ${portMax}, above 65535: choose a lower --base-port`);
 
@@ -74,7 +81,7 @@ export function roomIn({ name, nodes }: DevRegion, options: DevOptions): DevNode
   const r = Number(name.replace('region-', ''));
   return range(nodesMax)
     .map((n) => planNode(options, { r, n }))
-    .filter((node) => node.adminPort <= 65_535 && nodes.every((other) => other.name !== node.name))
+    .filter((node) => Math.max(...portsOf(node)) <= 65_535 && nodes.every((other) => other.name !== node.name))
     .map((node) => ({ ...node, isAdded: true }));
 }
 
@@ -88,10 +95,16 @@ function planNode(options: DevOptions, { r, n }: { readonly r: number; readonly 
     clientPort,
     peerPort: clientPort + 1,
     adminPort: clientPort + 2,
+    ...(options.etcd === true ? { etcdPort: clientPort + 3 } : {}),
+    ...(options.consul === true ? { consulPort: clientPort + 4 } : {}),
     dataDir: resolve(data, name),
     logFile: resolve(data, `${name}.log`),
     ...(options.tls === true ? { tls: filesOf(certificateFolder(data), name) } : {}),
   };
+}
+
+export function portsOf({ clientPort, peerPort, adminPort, etcdPort, consulPort }: DevNode): number[] {
+  return [clientPort, peerPort, adminPort, etcdPort, consulPort].filter((port) => port !== undefined);
 }
 
 export function certificateFolder(dataDir: string): string {
@@ -120,13 +133,27 @@ export function adminUrl(node: DevNode): string {
   return `http${s(node)}://${host}:${node.adminPort}`;
 }
 
+/** The addresses of the front ends that the node serves. */
+export function frontEndUrls(node: DevNode): { readonly etcd?: string; readonly consul?: string } {
+  const { etcdPort, consulPort } = node;
+  return {
+    ...(etcdPort === undefined ? {} : { etcd: `http${s(node)}://${host}:${etcdPort}` }),
+    ...(consulPort === undefined ? {} : { consul: `http${s(node)}://${host}:${consulPort}` }),
+  };
+}
+
 /** The object that `skerry dev -o json` prints on one line when the cluster can be used. */
 export function readyReport(regions: readonly DevRegion[]): object {
   return {
     ready: true,
     regions: regions.map((region) => ({
       name: region.name,
-      nodes: region.nodes.map((node) => ({ name: node.name, client: clientUrl(node), admin: adminUrl(node) })),
+      nodes: region.nodes.map((node) => ({
+        name: node.name,
+        client: clientUrl(node),
+        admin: adminUrl(node),
+        ...frontEndUrls(node),
+      })),
     })),
   };
 }

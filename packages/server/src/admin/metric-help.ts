@@ -11,7 +11,7 @@ export const metricGroups: readonly MetricGroup[] = [
     title: 'Requests',
     help: {
       request_duration_seconds: 'Request latency, by operation.',
-      client_requests_total: 'Client and HTTP requests, by operation.',
+      client_requests_total: 'Requests over all APIs, by operation.',
       client_request_errors_total: 'Error responses, by code.',
       client_requests_open: 'Client requests in progress.',
       admission_queue_seconds: 'Time that requests waited for admission.',
@@ -31,6 +31,7 @@ export const metricGroups: readonly MetricGroup[] = [
       receipts_settled_total: 'Quorum-less writes with a final outcome.',
       watches_open: 'Open watches.',
       http_watches: 'Open HTTP watches.',
+      front_end_watches: 'Open etcd watches and Consul blocking queries.',
     },
   },
   {

@@ -27,7 +27,7 @@ import { CausalToken, sessionHeader } from './causal-token.ts';
 import { idempotencyOf } from './idempotency.ts';
 import { readParameters, patienceOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
-import { HttpSessions } from './session.ts';
+import { SessionPool } from '../session-pool.ts';
 
 export interface AskingOptions {
   /** Of this node: it gives every answer. */
@@ -63,7 +63,7 @@ const stopping = { kind: 'error', code: 'STOPPING', detail: 'the node is shuttin
 /** Puts HTTP requests to the replica. A caller that goes away is not answered: its promise stays open and is forgotten. */
 export class Asking {
   readonly #options: AskingOptions;
-  readonly #sessions: HttpSessions;
+  readonly #sessions: SessionPool;
   /** Requests that wait for an answer, each with what gives it one. */
   readonly #open = new Set<() => void>();
   #isStopped = false;
@@ -73,7 +73,7 @@ export class Asking {
 
   constructor(options: AskingOptions) {
     this.#options = options;
-    this.#sessions = new HttpSessions({
+    this.#sessions = new SessionPool({
       clusterNowMs: options.clusterNowMs,
       acknowledge: (next) => {
         if (!this.#isStopped) options.requests.ask(acknowledgement({ ...next, region: this.region as RegionId }), null);

@@ -2,7 +2,7 @@ import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, expect, test, vi } from 'vitest';
 import { FaceHarness } from '../testing/face-harness.ts';
 import { until } from '../testing/until.ts';
-import { HttpSessions } from './session.ts';
+import { SessionPool } from '../session-pool.ts';
 
 const applied: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: null, version: '1', outcome: 'applied' };
 const undecided: Answer = { ...applied, valid: false, timeout: true, outcome: 'undecided', ticket: 't' };
@@ -29,7 +29,7 @@ test('the session of a ticket carries no concurrent or later write, and holds ba
 });
 
 test('a session serves one caller, and either consistent or quorum-less writes', () => {
-  const sessions = new HttpSessions({ clusterNowMs: () => 1, acknowledge: () => {} });
+  const sessions = new SessionPool({ clusterNowMs: () => 1, acknowledge: () => {} });
   const clientOf = (caller: string, consistent: boolean): string => {
     const write = sessions.begin({ partition: 0, caller, consistent });
     write.end(applied);

@@ -16,14 +16,14 @@ export interface SessionGroup {
   readonly consistent: boolean;
 }
 
-/** A write of an HTTP caller, until it has a response. */
-export interface HttpWrite {
+/** A write of a caller without a session, until it has a response. */
+export interface PooledWrite {
   readonly id: WriteId;
   /** Call once. `answer` is null if the caller has gone. */
   end(answer: Answer | null): void;
 }
 
-export interface HttpSessionsOptions {
+export interface SessionPoolOptions {
   /** The region's cluster time, in whole milliseconds. */
   readonly clusterNowMs: () => number;
   /** Discards the results of a session below this unused sequence number. */
@@ -37,21 +37,21 @@ interface Session {
 }
 
 /**
- * HTTP has no sessions, but every write needs an ID, so the node keeps a pool of sessions for its HTTP callers. A session
+ * Callers over HTTP and the front ends have no session, but every write needs an ID, so the node lends them one. A session
  * carries one write at a time and is abandoned once a ticket reveals its ID. A ticket therefore leads to no concurrent or
  * later write, and an unresolved one keeps only its own result stored.
  */
-export class HttpSessions {
-  readonly #options: HttpSessionsOptions;
+export class SessionPool {
+  readonly #options: SessionPoolOptions;
   /** By group. The most recently used session is reused first, so light traffic touches few session records. */
   readonly #idle = new Map<string, Session[]>();
   #sinceMs = 0;
 
-  constructor(options: HttpSessionsOptions) {
+  constructor(options: SessionPoolOptions) {
     this.#options = options;
   }
 
-  begin({ partition, caller, consistent }: SessionGroup): HttpWrite {
+  begin({ partition, caller, consistent }: SessionGroup): PooledWrite {
     const clusterMs = this.#options.clusterNowMs();
     if (Math.abs(clusterMs - this.#sinceMs) > ageMsMax) {
       this.#idle.clear();

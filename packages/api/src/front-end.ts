@@ -1,0 +1,106 @@
+import type { Answer } from './answers.ts';
+import type { ClientRequest } from './operations.ts';
+
+/** A node as the etcd and Consul front ends see it. A front end translates its protocol into these calls. */
+export interface FrontEndHost {
+  readonly cluster: string;
+  readonly region: string;
+  readonly node: string;
+  /** The version of Skerry. */
+  readonly version: string;
+  /** The current limits. A reload of the settings can change them. */
+  limits(): FrontEndLimits;
+  /** Reads under these prefixes fall back to local committed state when there is no quorum. */
+  staleReadPrefixes(): readonly string[];
+  /** True if callers need an access token. */
+  isAccessControlled(): boolean;
+  /** Identifies the holder of a token, or a caller without one. The result follows later changes of the rules, so it can be kept. */
+  callerOf(token: string | null): FrontEndCaller;
+  /** Why a request from a web page must be rejected, or null if it may proceed. */
+  foreignOrigin(request: OriginRequest): string | null;
+  /** Why the node serves no calls at present, or null if it does. Calls fail with this reason by themselves. */
+  unavailable(): string | null;
+  /** This node's view of the region's Raft group. Too slow to call for every request. */
+  raft(): FrontEndRaft;
+  members(): readonly FrontEndMember[];
+  /** The names of all regions that are not evicted, this one first. */
+  regions(): readonly string[];
+  /** The size of the data file, and the part of it that is in use. */
+  storage(): Promise<{ readonly fileBytes: number; readonly bytesUsed: number }>;
+  /** Logs a defect of the front end. The node keeps running. */
+  logError(error: unknown): void;
+}
+
+export interface FrontEndLimits {
+  readonly keyBytesMax: number;
+  readonly valueBytesMax: number;
+  readonly connectionsMax: number;
+  /** The largest request message or body. */
+  readonly frameBytesMax: number;
+  /** Open calls of one connection. */
+  readonly requestsOpenMax: number;
+  /** Watches of one connection. */
+  readonly watchesMax: number;
+  /** Unread response bytes of one connection, above which the front end waits for the client. */
+  readonly unreadBytesPause: number;
+  /** Unread response bytes of one connection, above which the front end closes it. */
+  readonly unreadBytesMax: number;
+  /** How long a client may leave a response unread. */
+  readonly httpUnreadMs: number;
+  /** How long a new connection may stay silent. */
+  readonly handshakeMs: number;
+}
+
+export interface FrontEndCaller {
+  /** Why the token is not accepted, or null if it is. */
+  problem(): string | null;
+  /**
+   * Sends an operation through the node's request path, which applies admission control, access rules, rate limits and the audit
+   * log. The host gives a write its ID. `receiver` is never called before this returns; it gets one response, or for a watch, pages
+   * until an error or {@link FrontEndCall.cancel}. A null `timeoutMs` waits without a limit.
+   */
+  call(operation: ClientRequest['operation'], timeoutMs: number | null, receiver: FrontEndReceiver): FrontEndCall;
+}
+
+export interface FrontEndReceiver {
+  onAnswer(answer: Answer): void;
+}
+
+export interface FrontEndCall {
+  /** The receiver gets no further response. A write may still take effect. Does nothing once the call has ended. */
+  cancel(): void;
+  /** The receiver of a watch has room for the next page. */
+  ready(): void;
+}
+
+/** The parts of an HTTP request that show which web page sent it. */
+export interface OriginRequest {
+  readonly headers: { readonly [name: string]: string | string[] | undefined };
+  readonly socket: { readonly localAddress?: string | undefined; readonly localPort?: number | undefined };
+}
+
+export interface FrontEndRaft {
+  readonly term: number;
+  /** Null if the node knows of no leader, or has no contact with a quorum. */
+  readonly leader: string | null;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+}
+
+export interface FrontEndMember {
+  readonly node: string;
+  readonly isLearner: boolean;
+  /** Empty until the member has announced it. */
+  readonly peerUrl: string;
+  /** Null if the member has no etcd port, or has not connected to this node yet. */
+  readonly etcdUrl: string | null;
+}
+
+/** A front end that is listening. */
+export interface RunningFrontEnd {
+  readonly port: number;
+  /** Called after every call has its response. Sends what is still buffered and closes the port; `terminate` follows shortly. */
+  stop(): Promise<void>;
+  /** Closes the port and all connections at once. */
+  terminate(): void;
+}

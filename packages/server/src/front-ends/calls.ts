@@ -1,0 +1,151 @@
+import type { RegionId } from '@skerry/base';
+import {
+  acknowledgement,
+  isWrite,
+  type Answer,
+  type ClientRequest,
+  type ErrorCode,
+  type FrontEndCall,
+  type FrontEndCaller,
+  type FrontEndReceiver,
+} from '@skerry/protocol';
+import type { RequestHandle } from '@skerry/replica';
+import type { Caller } from '../access/table.ts';
+import { starting, type Absence } from '../folder/absence.ts';
+import { untilDrained } from '../poll.ts';
+import type { OpenRequests, RequestOwner } from '../requests.ts';
+import { SessionPool, type PooledWrite } from '../session-pool.ts';
+
+export interface FrontEndCallsOptions {
+  readonly region: RegionId;
+  readonly requests: Pick<OpenRequests, 'open' | 'ask' | 'cancel' | 'watchReady'>;
+  readonly clusterNowMs: () => number;
+  readonly countRequest: (operation: string) => void;
+  readonly countError: (code: ErrorCode) => void;
+  readonly logError: (error: unknown) => void;
+}
+
+const stopping: Absence = { code: 'STOPPING', detail: 'the node is shutting down' };
+
+/** Passes the calls of the etcd and Consul front ends to the request path, and ends them when the node stops serving. */
+export class FrontEndCalls {
+  readonly #options: FrontEndCallsOptions;
+  readonly #sessions: SessionPool;
+  readonly #calls = new Set<Call>();
+  readonly #watches = new Set<Call>();
+  #absence: Absence | null = starting;
+
+  constructor(options: FrontEndCallsOptions) {
+    this.#options = options;
+    this.#sessions = new SessionPool({
+      clusterNowMs: options.clusterNowMs,
+      acknowledge: (next) => {
+        if (this.#absence === null) options.requests.ask(acknowledgement({ ...next, region: options.region }), null);
+      },
+    });
+  }
+
+  /** Why calls are refused; null while the node serves. */
+  get absence(): Absence | null {
+    return this.#absence;
+  }
+
+  get watchCount(): number {
+    return this.#watches.size;
+  }
+
+  callerFor(caller: Caller): FrontEndCaller {
+    return {
+      problem: () => caller.problem(),
+      call: (operation, timeoutMs, receiver) => this.#call(caller, { operation, timeoutMs }, receiver),
+    };
+  }
+
+  start(): void {
+    if (this.#absence !== stopping) this.#absence = null;
+  }
+
+  turnAway(absence: Absence): void {
+    if (this.#absence !== stopping) this.#absence = absence;
+    for (const watch of this.#watches) watch.refuse(absence);
+  }
+
+  /** Ends the watches, and the calls that are still open after `drainMs`. */
+  async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
+    this.turnAway(stopping);
+    await untilDrained(() => this.#calls.size === 0, drainMs, isRemoved);
+    for (const call of this.#calls) call.refuse(stopping);
+  }
+
+  #call(caller: Caller, request: ClientRequest, receiver: FrontEndReceiver): FrontEndCall {
+    const { operation, timeoutMs } = request;
+    const { requests, countRequest } = this.#options;
+    countRequest(operation.kind);
+    const call = new Call(this.#options, isWatch(operation) ? this.#watches : this.#calls, receiver);
+    const absence = this.#absence;
+    if (absence !== null) queueMicrotask(() => call.refuse(absence));
+    else if (isWrite(operation)) {
+      // A front end requires a region with one partition.
+      call.write = this.#sessions.begin({ partition: 0, caller: caller.name, consistent: true });
+      call.handle = requests.open(call, { operation, id: call.write.id, timeoutMs }, caller);
+    } else call.handle = requests.open(call, request, caller);
+    return call;
+  }
+}
+
+/** True of the operations and responses of a request that stays open. */
+function isWatch({ kind }: { readonly kind: string }): boolean {
+  return kind === 'watch' || kind === 'changes';
+}
+
+class Call implements FrontEndCall, RequestOwner {
+  readonly #options: FrontEndCallsOptions;
+  /** Holds this call until it ends. */
+  readonly #open: Set<Call>;
+  readonly #receiver: FrontEndReceiver;
+  /** Null if the call was refused before it reached the request path. */
+  handle: RequestHandle | null = null;
+  write: PooledWrite | null = null;
+
+  constructor(options: FrontEndCallsOptions, open: Set<Call>, receiver: FrontEndReceiver) {
+    this.#options = options;
+    this.#open = open;
+    this.#receiver = receiver;
+    open.add(this);
+  }
+
+  onAnswer(_tag: number, answer: Answer): void {
+    if (!isWatch(answer)) {
+      this.#open.delete(this);
+      this.write?.end(answer);
+    }
+    this.#deliver(answer);
+  }
+
+  refuse({ code, detail }: Absence): void {
+    if (!this.#open.has(this)) return;
+    this.cancel();
+    this.#deliver({ kind: 'error', code, detail });
+  }
+
+  cancel(): void {
+    if (!this.#open.delete(this)) return;
+    if (this.handle !== null) this.#options.requests.cancel(this.handle);
+    this.write?.end(null);
+  }
+
+  ready(): void {
+    if (this.handle !== null) this.#options.requests.watchReady(this.handle);
+  }
+
+  #deliver(answer: Answer): void {
+    if (answer.kind === 'error') this.#options.countError(answer.code);
+    try {
+      this.#receiver.onAnswer(answer);
+    } catch (error) {
+      // Responses are delivered inside the node's turn, where an exception would stop the node (I18).
+      this.cancel();
+      this.#options.logError(error);
+    }
+  }
+}

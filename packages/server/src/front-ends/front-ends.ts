@@ -1,0 +1,164 @@
+import { regionId, type NodeId } from '@skerry/base';
+import type { FrontEndHost, FrontEndRaft, RegionStatus, RunningFrontEnd } from '@skerry/protocol';
+import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
+import type { ServerTls } from '@skerry/sockets';
+import type { NodeAccess } from '../access/node-access.ts';
+import type { Absence } from '../folder/absence.ts';
+import type { Face } from '../folder/standing.ts';
+import type { NodeServerParts } from '../node-parts.ts';
+import { foreignPage, type Asked, type Origins } from '../origins.ts';
+import { pollUntil } from '../poll.ts';
+import type { OpenRequests } from '../requests.ts';
+import { FrontEndCalls, type FrontEndCallsOptions } from './calls.ts';
+import { prepareRegion } from './prepare.ts';
+import { protocols, type ProtocolName } from './protocols.ts';
+
+/** The parts of a node that its front ends use. */
+export interface FrontEndSources extends Pick<FrontEndCallsOptions, 'clusterNowMs' | 'countRequest' | 'countError'> {
+  readonly requests: OpenRequests;
+  readonly access: NodeAccess;
+  readonly origins: Origins;
+  readonly status: () => NodeStatus;
+  readonly directory: () => readonly DirectoryEntry[];
+  readonly regions: () => readonly RegionStatus[];
+}
+
+/** The addresses of the front ends that are on. */
+export type FrontEndUrls = { readonly [Name in ProtocolName as `${Name}Url`]?: string };
+
+/** Begins the word in the peer handshake that carries a node's etcd URL, which etcd's member list reports. */
+const etcdWord = 'etcd=';
+/** How long the last responses may take to reach their clients when the node stops. */
+const flushMsMax = 250;
+
+/** Runs the etcd and Consul front ends of a node. Without `etcdPort` and `consulPort` it does nothing. */
+export class FrontEnds implements Face {
+  readonly #parts: NodeServerParts;
+  readonly #sources: FrontEndSources;
+  readonly #calls: FrontEndCalls;
+  readonly #running: RunningFrontEnd[] = [];
+  readonly #etcdUrls = new Map<string, string>();
+  readonly #stopped = new AbortController();
+  #urls: FrontEndUrls = {};
+  #isPreparing = false;
+
+  constructor(parts: NodeServerParts, sources: FrontEndSources) {
+    this.#parts = parts;
+    this.#sources = sources;
+    const logError = (error: unknown): void => this.#logError(error);
+    this.#calls = new FrontEndCalls({ ...sources, region: regionId(parts.config.region), logError });
+  }
+
+  get watchCount(): number {
+    return this.#calls.watchCount;
+  }
+
+  /** What this node adds to its features in the peer handshake. */
+  get words(): readonly string[] {
+    const { etcdUrl } = this.#urls;
+    return etcdUrl === undefined ? [] : [etcdWord + Buffer.from(etcdUrl).toString('base64url')];
+  }
+
+  met(node: NodeId, features: ReadonlySet<string>): void {
+    const word = [...features].find((feature) => feature.startsWith(etcdWord));
+    if (word === undefined) this.#etcdUrls.delete(node);
+    else this.#etcdUrls.set(node, Buffer.from(word.slice(etcdWord.length), 'base64url').toString());
+  }
+
+  /** Opens the configured ports. Their URLs have the host of `clientUrl`. */
+  async listen(clientUrl: string): Promise<FrontEndUrls> {
+    const { config, certificates } = this.#parts;
+    const tls: ServerTls | null = certificates && { certificates, callers: config.tlsClients ? 'required' : 'none' };
+    for (const { name, start } of protocols) {
+      const port = config[`${name}Port`];
+      if (port === null) continue;
+      const running = await start(this.#host(), { host: config.host, port, tls });
+      this.#running.push(running);
+      const url = `${tls === null ? 'http' : 'https'}://${new URL(clientUrl).hostname}:${running.port}`;
+      this.#urls = { ...this.#urls, [`${name}Url`]: (name === 'etcd' ? config.advertiseEtcdUrl : null) ?? url };
+    }
+    if (this.#urls.etcdUrl !== undefined) this.#etcdUrls.set(config.node, this.#urls.etcdUrl);
+    return this.#urls;
+  }
+
+  start(): void {
+    this.#calls.start();
+    if (this.#running.length === 0 || this.#isPreparing) return;
+    this.#isPreparing = true;
+    const { requests } = this.#sources;
+    prepareRegion({ requests, log: this.#parts.log, signal: this.#stopped.signal }).catch((error: unknown) => {
+      if (!this.#stopped.signal.aborted) this.#logError(error);
+    });
+  }
+
+  turnAway(absence: Absence): void {
+    this.#calls.turnAway(absence);
+  }
+
+  async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
+    this.#stopped.abort();
+    await this.#calls.stop(drainMs, isRemoved);
+    let stopping = this.#running.length;
+    for (const running of this.#running)
+      void running
+        .stop()
+        .catch((error: unknown) => this.#logError(error))
+        .then(() => stopping--);
+    await pollUntil(() => stopping === 0, flushMsMax);
+    this.terminate();
+  }
+
+  terminate(): void {
+    this.#stopped.abort();
+    for (const running of this.#running.splice(0)) running.terminate();
+  }
+
+  #host(): FrontEndHost {
+    const { config, version, storage } = this.#parts;
+    const { access, origins, directory, regions } = this.#sources;
+    const { cluster, region, node } = config;
+    const { keyBytesMax, valueBytesMax } = config.limits;
+    // A reload changes `clientLimits` in place, and the prototype makes that visible without a copy per call.
+    const limits = Object.assign(Object.create(config.clientLimits) as typeof config.clientLimits, {
+      keyBytesMax,
+      valueBytesMax,
+    });
+    return {
+      cluster,
+      region,
+      node,
+      version,
+      limits: () => limits,
+      staleReadPrefixes: () => config.staleReadPrefixes,
+      isAccessControlled: () => access.isOn,
+      callerOf: (token) => this.#calls.callerFor(access.table.callerOf(token)),
+      foreignOrigin: (request) =>
+        origins.senderOf(request as Asked) === 'foreign' ? foreignPage(request as Asked) : null,
+      unavailable: () => this.#calls.absence?.detail ?? null,
+      raft: () => raftOf(this.#sources.status()),
+      members: () =>
+        directory().map((member) => ({
+          node: member.node,
+          isLearner: member.role === 'learner',
+          peerUrl: member.peerUrl,
+          etcdUrl: this.#etcdUrls.get(member.node) ?? null,
+        })),
+      regions: () => [
+        region,
+        ...regions().flatMap((other) => (other.state === 'up' || other.state === 'down' ? [other.region] : [])),
+      ],
+      storage: () => storage.stats(),
+      logError: (error) => this.#logError(error),
+    };
+  }
+
+  #logError(error: unknown): void {
+    this.#parts.log.error({ err: error }, 'a front end failed to handle a call');
+  }
+}
+
+function raftOf({ partitions: [group] }: NodeStatus): FrontEndRaft {
+  if (group === undefined) return { term: 0, leader: null, commitIndex: 0, appliedIndex: 0 };
+  const { term, leader, quorum, commit, applied } = group;
+  return { term, leader: quorum ? leader : null, commitIndex: commit, appliedIndex: applied };
+}

@@ -1,0 +1,32 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { Backoff } from '@skerry/base';
+import type { ClientRequest } from '@skerry/protocol';
+import type { Logger } from 'pino';
+import { cryptoRandom } from '../random.ts';
+import type { OpenRequests } from '../requests.ts';
+
+interface Preparation {
+  readonly requests: Pick<OpenRequests, 'ask'>;
+  readonly log: Logger;
+  readonly signal: AbortSignal;
+}
+
+/** What the front ends need of their region. Each operation has no effect if the region is prepared already. */
+const operations: readonly ClientRequest['operation'][] = [{ kind: 'setHistory', enabled: true }];
+
+/** Sends each operation until it succeeds, which in a rolling upgrade takes until the last node is upgraded. Rejects when aborted. */
+export async function prepareRegion({ requests, log, signal }: Preparation): Promise<void> {
+  const backoff = new Backoff({ minMs: 50, maxMs: 2_000 }, cryptoRandom());
+  let reported = '';
+  for (const operation of operations) {
+    for (;;) {
+      const answer = await requests.ask({ operation, timeoutMs: null }, null).answer;
+      if (answer.kind !== 'error') break;
+      if (answer.code !== 'NO_LEADER' && answer.detail !== reported) {
+        reported = answer.detail;
+        log.warn({ code: answer.code }, `the etcd and Consul APIs cannot serve yet: ${answer.detail}`);
+      }
+      await pause(backoff.nextMs(), null, { signal });
+    }
+  }
+}

@@ -1,0 +1,19 @@
+import type { FrontEndHost, RunningFrontEnd } from '@skerry/protocol';
+import type { ServerTls } from '@skerry/sockets';
+
+export type ProtocolName = 'etcd' | 'consul';
+
+export interface FrontEndAddress {
+  readonly host: string;
+  /** 0 picks a free port. */
+  readonly port: number;
+  readonly tls: ServerTls | null;
+}
+
+interface Protocol {
+  readonly name: ProtocolName;
+  /** Loads the front end's package, so that a node without it starts no slower. Rejects if the port cannot be opened. */
+  readonly start: (host: FrontEndHost, address: FrontEndAddress) => Promise<RunningFrontEnd>;
+}
+
+export const protocols: readonly Protocol[] = [];
