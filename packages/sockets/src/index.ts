@@ -15,6 +15,7 @@ export {
   type Located,
   type NotLocated,
 } from './locate.ts';
+export { Pipelines } from './pipeline.ts';
 export { request, type RequestOptions } from './request.ts';
 export {
   CertificateError,

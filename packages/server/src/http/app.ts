@@ -1,6 +1,6 @@
 import { maxHeaderSize } from 'node:http';
 import type { Socket } from 'node:net';
-import { makeServer, type ServerTls } from '@skerry/sockets';
+import { makeServer, Pipelines, type ServerTls } from '@skerry/sockets';
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import { retryAfter, setCaller, tokenOf } from '../access/callers.ts';
@@ -10,7 +10,6 @@ import { Origins } from '../origins.ts';
 import { originForm, pathOf } from '../request-path.ts';
 import { answerPreflight, letRead } from './cors.ts';
 import { Methods } from './methods.ts';
-import { Pipelines } from './pipeline.ts';
 import { HttpError, regionHeader } from './problem.ts';
 
 export interface AppOptions {
