@@ -43,7 +43,10 @@ export async function startEtcd({
 }
 
 /** One server that keeps its data in memory. */
-export async function startConsul({ datacenter = 'region-1' }: { datacenter?: string } = {}): Promise<RealServer> {
+export async function startConsul({
+  datacenter = 'region-1',
+  node = 'n0',
+}: { datacenter?: string; node?: string } = {}): Promise<RealServer> {
   const directory = mkdtempSync(join(tmpdir(), 'skerry-consul-'));
   const [http, server, serf] = await freePorts(3);
   const config = `
@@ -53,14 +56,14 @@ export async function startConsul({ datacenter = 'region-1' }: { datacenter?: st
   const flags = [
     '-dev',
     '-bind=127.0.0.1',
-    '-node=n0',
+    `-node=${node}`,
     `-datacenter=${datacenter}`,
     '-log-level=err',
     `-hcl=${config}`,
   ];
   const programs = [new Program([programPath('consul'), 'agent', ...flags], { cwd: directory })];
   // Consul refuses sessions until the node's health check is in the catalog.
-  return whenReady({ endpoints: [`127.0.0.1:${http}`], programs, directory }, '/v1/health/node/n0', 'passing');
+  return whenReady({ endpoints: [`127.0.0.1:${http}`], programs, directory }, `/v1/health/node/${node}`, 'passing');
 }
 
 async function whenReady(
