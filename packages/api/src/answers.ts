@@ -1,4 +1,5 @@
 import type { NodeId, RegionId } from '@skerry/base';
+import type { ChangesAnswer, CompactAnswer, CompactedAnswer } from './changes.ts';
 import type { ErrorCode } from './errors.ts';
 import type { HistoryAnswer, HistoryStatusAnswer, RangeAnswer } from './history.ts';
 import type { ValueView } from './value-types.ts';
@@ -66,6 +67,9 @@ export type Answer =
   | VotersAnswer
   | HistoryAnswer
   | RangeAnswer
+  | ChangesAnswer
+  | CompactedAnswer
+  | CompactAnswer
   | HistoryStatusAnswer
   | { readonly kind: 'replicated'; readonly replicatedTo: readonly RegionId[]; readonly timeout: boolean }
   | {

@@ -1,4 +1,5 @@
 import type { RegionId } from '@skerry/base';
+import type { KeyState, Selection } from './intervals.ts';
 
 /** The longest `message` of a write, in UTF-8 bytes. */
 export const messageBytesMax = 1_024;
@@ -16,7 +17,10 @@ export interface HistoryOperation {
   readonly before?: string;
 }
 
-/** Reads a register, or all registers under a prefix, as of either `revision` or `timeMs`. */
+/**
+ * Reads registers as of one revision. Without `select`, it returns a page of a key or prefix as of either `revision` or `timeMs`.
+ * With `select`, it reads a whole interval for a front end; `rangeOperation` builds that form.
+ */
 export interface RangeOperation {
   readonly kind: 'range';
   readonly key: string;
@@ -32,6 +36,21 @@ export interface RangeOperation {
   readonly timeMs?: number;
   /** Rejects a `timeMs` before the history began. Otherwise a new region reads as empty at that time. */
   readonly recordedOnly?: true;
+  /**
+   * Returns the selected keys in one response, in a region with one partition. `after`, `limit` and `changedOnly` do not apply, and the
+   * default revision is the latest one. A compacted revision or a purged value fails with `HISTORY_TRIMMED`. The fields below need it.
+   */
+  readonly select?: Selection;
+  /** Makes `key` the start of an interval, as in `KeyInterval`. */
+  readonly end?: string;
+  /** Without a quorum, a consistent read responds from the node's committed state. */
+  readonly orStale?: true;
+  /** Requests {@link RangeSummary.lastChange}. */
+  readonly lastChange?: true;
+  /** Leaves out the keys of an interval that the caller may not read. Otherwise the caller's rules must cover all of it. */
+  readonly filtered?: true;
+  /** Only keys under these prefixes count. They are sorted, and none contains another. The server sets them for `filtered`. */
+  readonly within?: readonly string[];
 }
 
 /** One change of a register, as the responding region committed it. */
@@ -74,16 +93,12 @@ export interface HistoryAnswer {
 }
 
 /** A register as of a revision. The revisions and the count are 0 if it did not exist. */
-export interface RangeEntry {
-  readonly key: string;
-  /** Null if the key did not exist or the value was purged. */
+export interface RangeEntry extends KeyState {
+  /** Null if the key did not exist, the value was purged, or the read omits values. */
   readonly value: Uint8Array | null;
+  /** Null if the key did not exist, and with `select`. */
   readonly version: string | null;
   readonly purged: boolean;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  /** The number of writes since the key was created, which etcd calls its version. */
-  readonly changeCount: number;
   /** Present with `changedOnly`. Both fields are null if the key holds no register now. */
   readonly current?: { readonly value: Uint8Array | null; readonly version: string | null };
   /** With `changedOnly`: the past or the current value is attached to a lease. */
@@ -94,6 +109,26 @@ export interface RangeEntry {
   readonly otherType?: true;
 }
 
+/** Describes the response to a range with `select`. */
+export interface RangeSummary {
+  /** The number of keys in the interval, regardless of the filters and the limit. */
+  readonly count: number;
+  /** The limit has cut off some entries. */
+  readonly more: boolean;
+  /** The latest revision when the read began, which is the one that it read unless it names another. */
+  readonly revision: number;
+  /** The node's Raft term. */
+  readonly term: number;
+  readonly hasLeader: boolean;
+  /** Only if the read was not linearizable: how long ago the node last heard from its leader. Absent if unknown. */
+  readonly stalenessMs?: number;
+  /**
+   * Consul's index: at least the revision of the last change in the interval, deletions included, and at most `revision`. It is the
+   * `modRevision` of a single key that exists, and `revision` if no key matches.
+   */
+  readonly lastChange?: number;
+}
+
 export interface RangeAnswer {
   readonly kind: 'range';
   readonly entries: readonly RangeEntry[];
@@ -101,6 +136,8 @@ export interface RangeAnswer {
   readonly next: string | null;
   readonly timeout: boolean;
   readonly behind?: true;
+  /** Present with `select`, unless the read timed out. */
+  readonly summary?: RangeSummary;
 }
 
 /** The state of one partition's history. */

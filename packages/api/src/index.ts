@@ -12,6 +12,9 @@ export type * from './operations.ts';
 export type * from './answers.ts';
 export type * from './front-end.ts';
 export * from './history.ts';
+export * from './intervals.ts';
+export * from './changes.ts';
+export * from './range.ts';
 export * from './rollback.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {

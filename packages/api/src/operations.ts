@@ -1,4 +1,5 @@
 import type { ClientId, NodeId, RegionId, ReplicaId } from '@skerry/base';
+import type { ChangesOperation, CompactOperation } from './changes.ts';
 import type { HistoryOperation, RangeOperation } from './history.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
@@ -80,6 +81,7 @@ export type WriteOperation =
     }
   /** Erases the key's past values from the history of every region. */
   | { readonly kind: 'purge'; readonly key: string }
+  | CompactOperation
   /** `key` fixes the partition: a lease holds keys of one partition. Ids are chosen by the client: 1 to 64 of [A-Za-z0-9._-]. */
   | { readonly kind: 'leaseGrant'; readonly lease: string; readonly ttlMs: number; readonly key: string }
   | { readonly kind: 'leaseKeepAlive'; readonly lease: string; readonly key: string }
@@ -181,6 +183,7 @@ export type ControlOperation =
       /** Continues after this cursor; null starts now; '' first sends the current state. */
       readonly cursor: string | null;
     }
+  | ChangesOperation
   | { readonly kind: 'status' }
   | { readonly kind: 'transferLeadership'; readonly partition: number | null; readonly to: NodeId | null }
   | {

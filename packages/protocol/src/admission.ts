@@ -19,6 +19,7 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'swap':
     case 'txn':
     case 'purge':
+    case 'compact':
     case 'leaseGrant':
     case 'leaseRevoke':
       return firstPartitionQueue + (partition ?? 0);

@@ -84,6 +84,7 @@ export function isWrite(operation: Operation | ControlOperation): boolean {
     case 'swap':
     case 'txn':
     case 'purge':
+    case 'compact':
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke':

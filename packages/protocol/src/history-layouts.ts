@@ -7,6 +7,7 @@ import type {
   PartitionHistoryStatus,
   RangeEntry,
 } from '@skerry/api';
+import { keyStateFields, selectionLayout, summaryLayout } from './interval-layouts.ts';
 import {
   binary,
   bool,
@@ -45,13 +46,9 @@ const change = record<HistoryEntry>('change of a key', {
 });
 const current = record<NonNullable<RangeEntry['current']>>('current value', { value: bytesOrNil, version: textOrNil });
 const pastValue = record<RangeEntry>('past value', {
-  key: text,
-  value: bytesOrNil,
+  ...keyStateFields,
   version: textOrNil,
   purged: bool,
-  createRevision: uint,
-  modRevision: uint,
-  changeCount: uint,
   current: optional(current),
   leased: optional(yes),
   arrivedLate: optional(yes),
@@ -92,6 +89,12 @@ export const historyOperations: KindAlternatives<Extract<Operation | ControlOper
       revision: optional(uint),
       timeMs: optional(uint),
       recordedOnly: optional(yes),
+      select: optional(selectionLayout),
+      end: optional(keyText),
+      orStale: optional(yes),
+      lastChange: optional(yes),
+      filtered: optional(yes),
+      within: optional(list(keyText)),
     },
   ],
   purge: [42, { key: keyText }],
@@ -101,6 +104,6 @@ export const historyOperations: KindAlternatives<Extract<Operation | ControlOper
 
 export const historyAnswers: KindAlternatives<Extract<Answer, { kind: Kind }>> = {
   history: [30, { entries: list(change), next: textOrNil, conflicts: bool, timeout: bool, behind }],
-  range: [31, { entries: list(pastValue), next: textOrNil, timeout: bool, behind }],
+  range: [31, { entries: list(pastValue), next: textOrNil, timeout: bool, behind, summary: optional(summaryLayout) }],
   historyStatus: [32, { partitions: list(status) }],
 };

@@ -1,6 +1,7 @@
 import { isClientId, replicaIdMax, type ClientId, type NodeId, type RegionId, type ReplicaId } from '@skerry/base';
 import { changeFields, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
 import { historyAnswers, historyOperations, historyRecords } from './history-layouts.ts';
+import { intervalAnswers, intervalOperations, intervalRecords } from './interval-layouts.ts';
 import {
   added,
   binary,
@@ -159,6 +160,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     forceVoters: [31, { region: regionName, voting: bool }],
     replicated: [32, {}],
     ...historyOperations,
+    ...intervalOperations,
   },
   'UNKNOWN_OPERATION',
 );
@@ -325,6 +327,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   ],
   replicated: [21, { replicatedTo: list(regionName), timeout: bool }],
   ...historyAnswers,
+  ...intervalAnswers,
 });
 
 const requestId = integer(0, 0xffff_ffff);
@@ -392,6 +395,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   nodeStatus,
   partitionStatus,
   ...historyRecords,
+  ...intervalRecords,
 ];
 
 export type ServerControlMessage = Exclude<ServerMessage, { readonly kind: 'answer' }>;

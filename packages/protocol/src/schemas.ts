@@ -8,6 +8,13 @@ import {
   type ReplicaId,
 } from '@skerry/base';
 import { z } from 'zod';
+import {
+  intervalAnswerSchema,
+  intervalOperationSchema,
+  keyStateShape,
+  selectShape,
+  summarySchema,
+} from './interval-schemas.ts';
 import { isRead, isWrite } from './codec.ts';
 import { changeFields, errorCodes, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
 import type { ClientMessage, ServerMessage } from './messages.ts';
@@ -190,7 +197,9 @@ const operation = z.discriminatedUnion('kind', [
     recordedOnly: z.literal(true).exactOptional(),
     revision: uint.exactOptional(),
     timeMs: uint.exactOptional(),
+    ...selectShape,
   }),
+  intervalOperationSchema,
   z.strictObject({ kind: z.literal('purge'), key }),
   z.strictObject({ kind: z.literal('historyStatus') }),
   z.strictObject({ kind: z.literal('setHistory'), enabled: z.boolean() }),
@@ -236,10 +245,8 @@ const change = z.strictObject({
   baseline: z.boolean(),
 });
 const pastValue = txnResult.extend({
+  ...keyStateShape,
   purged: z.boolean(),
-  createRevision: uint,
-  modRevision: uint,
-  changeCount: uint,
   current: txnResult.omit({ key: true }).exactOptional(),
   leased: z.literal(true).exactOptional(),
   arrivedLate: z.literal(true).exactOptional(),
@@ -334,7 +341,13 @@ const answer = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('conflicts'), entries: z.array(conflict), next: text.nullable(), behind }),
   z.strictObject({ kind: z.literal('history'), entries: z.array(change), conflicts: z.boolean(), ...historyPage }),
-  z.strictObject({ kind: z.literal('range'), entries: z.array(pastValue), ...historyPage }),
+  z.strictObject({
+    kind: z.literal('range'),
+    entries: z.array(pastValue),
+    ...historyPage,
+    summary: summarySchema.exactOptional(),
+  }),
+  intervalAnswerSchema,
   z.strictObject({ kind: z.literal('historyStatus'), partitions: z.array(historyStatus) }),
   statusAnswer,
   z.strictObject({

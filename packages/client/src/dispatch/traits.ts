@@ -55,6 +55,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
       };
     case 'resolve':
     case 'watch':
+    case 'changes':
     case 'splitPartitions':
     case 'setHistory':
       return { ...other, patient: true };
@@ -76,6 +77,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'delete':
     case 'update':
     case 'purge':
+    case 'compact':
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke': {

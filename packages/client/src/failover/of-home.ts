@@ -16,6 +16,8 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'splitPartitions':
     case 'history':
     case 'range':
+    case 'changes':
+    case 'compact':
     case 'historyStatus':
     case 'setHistory':
       return true;
@@ -63,5 +65,7 @@ const staysInRegion: ReadonlySet<string> = new Set([
   'splitPartitions',
   'history',
   'range',
+  'changes',
+  'compact',
   'setHistory',
 ]);

@@ -342,6 +342,7 @@ function lateAnswer(
     case 'update':
     case 'swap':
     case 'purge':
+    case 'compact':
     case 'txn':
     case 'leaseGrant':
     case 'leaseKeepAlive':

@@ -15,6 +15,7 @@ import type { HistoryReads } from '../reads/history-reads.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
 import { inScope, type Lists } from '../reads/lists.ts';
 import { tellReceipt } from '../reads/receipt-reads.ts';
+import { refusalOfRevisions } from '../reads/revisions.ts';
 import { readAnewIfForgotten, refusalOfReads } from '../reads/txn-reads.ts';
 import type { Watches } from '../reads/watches.ts';
 import { ownReceipt, ownTicket } from '../state/names.ts';
@@ -109,6 +110,7 @@ export class ServeStage {
       case 'update':
       case 'txn':
       case 'purge':
+      case 'compact':
       case 'leaseGrant':
       case 'leaseKeepAlive':
       case 'leaseRevoke':
@@ -183,6 +185,8 @@ export class ServeStage {
     if (request.id === undefined)
       return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
     if (operation.kind === 'purge' && this.#turn.regionHistory().generation === 0) return historyDisabled;
+    const unavailable = operation.kind === 'compact' ? refusalOfRevisions(this.#turn) : null;
+    if (unavailable !== null) return unavailable;
     const id = this.#turn.wantsHistory ? withNote(request.id, request) : request.id;
     const keys = keysOf(operation);
     const partition = this.#servingKey(open, assertPresent(keys[0], 'a write names a key'));

@@ -31,6 +31,8 @@ export type CommandResult =
   | { readonly kind: 'updated'; readonly stamp: Stamp; readonly value: Value | null }
   /** A write that would have taken more than there is, and the value as it is; null: there is none. */
   | { readonly kind: 'declined'; readonly stamp: Stamp | null; readonly value: Value | null }
+  /** `revision` is the latest one. A compaction is refused if its revision is `compacted` already, or lies in the `future`. */
+  | { readonly kind: 'compact'; readonly verdict: 'applied' | 'compacted' | 'future'; readonly revision: number }
   /** The idempotency key belongs to a different write. */
   | { readonly kind: 'keyReused' }
   /** The fence was first. */
@@ -101,6 +103,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
   keyReused: [20, {}],
+  compact: [21, { verdict: oneOf('verdict', ['applied', 'compacted', 'future']), revision: count }],
 });
 
 export function encodeResult(result: CommandResult): Uint8Array {

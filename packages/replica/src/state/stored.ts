@@ -1,6 +1,7 @@
 import { partitionId, compareText } from '@skerry/base';
+import { prefixEnd } from '@skerry/api';
 import type { StorageReader, StorageRange } from '../ports/storage.ts';
-import { raftKeys, stateKeys, prefixEnd, type StateKeys } from '../store/keys.ts';
+import { raftKeys, stateKeys, type StateKeys } from '../store/keys.ts';
 import { decodeHeader, type StateHeader } from './header.ts';
 
 type Source = Pick<StorageReader, 'get'>;

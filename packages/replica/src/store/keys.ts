@@ -140,14 +140,3 @@ export function stateKeys(partition: PartitionId, generation: number): StateKeys
     range: (letter) => ({ from: `${base}${letter}/`, to: `${base}${letter}0` }),
   };
 }
-
-/** The first string above every string that starts with `prefix`; null when there is none. */
-export function prefixEnd(prefix: string): string | null {
-  const points = Array.from(prefix);
-  for (let i = points.length - 1; i >= 0; i--) {
-    let next = (points[i]?.codePointAt(0) as number) + 1;
-    if (next === 0xd800) next = 0xe000;
-    if (next <= 0x10ffff) return points.slice(0, i).join('') + String.fromCodePoint(next);
-  }
-  return null;
-}

@@ -105,6 +105,8 @@ export function writeAnswer(operation: WriteOperation['kind'] | 'resolve', ticke
         'OVERLOADED',
         'too many writes are queued at the leader; retry later, or raise limits.queuedBytesMax on the nodes',
       );
+    case 'compact':
+      return compactAnswer(end);
     case 'keyReused':
       return keyReused;
     case 'undecided':
@@ -144,6 +146,13 @@ export function writeAnswer(operation: WriteOperation['kind'] | 'resolve', ticke
   }
 }
 
+function compactAnswer({ verdict, revision }: Extract<WriteEnd, { kind: 'compact' }>): Answer {
+  if (verdict === 'applied') return { kind: 'compact', timeout: false, outcome: 'applied', revision };
+  return verdict === 'compacted'
+    ? errorAnswer('HISTORY_TRIMMED', 'the revision is compacted already')
+    : errorAnswer('REVISION_UNKNOWN', `the revision does not exist yet; the latest one is ${revision}`);
+}
+
 function keyAnswer(stamp: Stamp | null, outcome: 'applied' | 'refused', value: Uint8Array | null = null): KeyAnswer {
   return { kind: 'key', valid: outcome === 'applied', timeout: false, value, version: versionOf(stamp), outcome };
 }
@@ -167,6 +176,8 @@ function withoutEffect(
   switch (operation) {
     case 'txn':
       return { kind: 'txn', timeout, outcome, succeeded: false, results: [] };
+    case 'compact':
+      return { kind: 'compact', timeout, outcome, revision: 0 };
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke':

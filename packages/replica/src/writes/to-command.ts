@@ -27,6 +27,8 @@ export function toCommand(operation: WriteOperation, writeId: WriteId): Extract<
     case 'delete':
     case 'purge':
       return { kind: operation.kind, id, key: operation.key };
+    case 'compact':
+      return { kind: 'compact', id, revision: operation.revision };
     case 'update': {
       const request = updateRequestOf(operation.change);
       return request === null ? null : { kind: 'update', id, key: operation.key, request };

@@ -1,5 +1,6 @@
 import { compareText } from '@skerry/base';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
+import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { showOutcome, usesReservedId } from './outcomes.ts';
 import { allRights, isOwnKey, ownPrefix, type AccessAction, type Rights } from './rights.ts';
 
@@ -65,8 +66,12 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
       return operation.prefix ? pass(request, showReadable) : named(request, rights, [['read', operation.key]]);
     // Rules for a prefix cover all keys under it. A diff or rollback that silently left out some keys would mislead.
     case 'range':
+      if (operation.select !== undefined) return decideInterval(request, operation, rights);
       return named(request, rights, [['read', operation.key]]);
+    case 'changes':
+      return decideInterval(request, operation, rights);
     case 'purge':
+    case 'compact':
       return named(request, rights, [['write', operation.key]]);
     case 'receipt':
     case 'resolve':
@@ -92,6 +97,12 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
 function named(request: ClientRequest, rights: Rights, wanted: readonly (readonly [AccessAction, string])[]): Decision {
   const missing = wanted.find(([action, key]) => !rights.may(action, key));
   return missing === undefined ? pass(request) : refuse(...missing);
+}
+
+function decideInterval(request: ClientRequest, operation: IntervalOperation, rights: Rights): Decision {
+  const allowed = allowedPartOf(operation, rights);
+  if (typeof allowed === 'string') return { kind: 'refuse', why: allowed };
+  return pass(allowed === operation ? request : { ...request, operation: allowed });
 }
 
 function pass(request: ClientRequest, show: Show | null = null): Decision {

@@ -40,6 +40,7 @@ const txn = { kind: 'txn', compares: [], then: [], otherwise: [] } as const;
 const list = { kind: 'list', after: '', limit: 100, consistent: true, keysOnly: false } as const;
 const past = { limit: 100, consistent: true } as const;
 const range = { ...past, kind: 'range', after: '', changedOnly: true, timeMs: 0 } as const;
+const interval = { ...past, kind: 'range', prefix: false, after: '', changedOnly: false, select: {} } as const;
 
 /** `expected` is a pattern for the error code or the kind of the answer. */
 const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
@@ -63,7 +64,20 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
   range: [
     ['FORBIDDEN', { ...range, key, prefix: false }],
     ['FORBIDDEN', { ...range, key: '', prefix: true }],
+    ['FORBIDDEN', { ...interval, key }],
+    ['FORBIDDEN', { ...interval, key, filtered: true }],
+    ['FORBIDDEN', { ...interval, key: 'secret/', end: 'shop0' }],
+    ['FORBIDDEN', { ...interval, key: 'shop/', end: '' }],
+    ['FORBIDDEN', { ...interval, key: '', end: '', within: ['secret/'] }],
+    ['range', { ...interval, key: '', end: '', filtered: true, lastChange: true }],
+    ['range', { ...interval, key: '', end: '', filtered: true, within: ['secret/'] }],
   ],
+  changes: [
+    ['FORBIDDEN', { kind: 'changes', key, fromRevision: 1 }],
+    ['FORBIDDEN', { kind: 'changes', key: 'secret/', end: 'shop0', fromRevision: 1 }],
+    ['changes', { kind: 'changes', key: '', end: '', fromRevision: 1, filtered: true, within: ['secret/'] }],
+  ],
+  compact: [['FORBIDDEN', { kind: 'compact', key: '', revision: 1 }]],
   purge: [['FORBIDDEN', { kind: 'purge', key }]],
   historyStatus: [['historyStatus', { kind: 'historyStatus' }]],
   setHistory: [['FORBIDDEN', { kind: 'setHistory', enabled: false }]],

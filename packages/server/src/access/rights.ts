@@ -1,4 +1,5 @@
 import { compareText } from '@skerry/base';
+import { isEmptyInterval, prefixEnd, type KeyInterval } from '@skerry/protocol';
 
 /** What a rule can allow. `operate` is administration: members, regions, leadership, access rules. It has no prefix but ''. */
 export const accessActions = ['read', 'write', 'watch', 'operate'] as const;
@@ -36,6 +37,21 @@ export class Rights {
 
   may(action: AccessAction, key: string): boolean {
     return !isOwnKey(key) && isCovered(key, this.#prefixes[action]);
+  }
+
+  /** True if the rules allow the action on every key of the interval. No interval includes the system's own keys. */
+  covers(action: AccessAction, interval: KeyInterval): boolean {
+    const { key, end } = interval;
+    if (end === undefined) return this.may(action, key);
+    // The prefixes are sorted, so those that adjoin each other follow each other.
+    let from = key;
+    for (const prefix of this.#prefixes[action]) {
+      if (!from.startsWith(prefix)) continue;
+      const next = prefixEnd(prefix);
+      if (next === null) return true;
+      from = next;
+    }
+    return isEmptyInterval({ key: from, end });
   }
 
   /**

@@ -8,12 +8,12 @@ import { trim } from '../history/trimming.ts';
 import { valueAt, type Changes, type Writes } from '../machine.ts';
 import { bool, count, replica, text } from '../record.ts';
 
-/** Erases the key's past values, here and in every other region. */
-export interface PurgeCommand {
-  readonly kind: 'purge';
-  readonly id: CommandId;
-  readonly key: string;
-}
+/** The writes by which clients give up past revisions. */
+export type PurgeCommand =
+  /** Erases the key's past values, here and in every other region. */
+  | { readonly kind: 'purge'; readonly id: CommandId; readonly key: string }
+  /** Hides the revisions below `revision` from the front ends, and erases nothing. */
+  | { readonly kind: 'compact'; readonly id: CommandId; readonly revision: number };
 
 /** `bytesMax` and `ageMs` are the leader's settings, so that every replica uses the same. */
 export type HistoryCommand =
@@ -40,6 +40,19 @@ export const purges: Writes<PurgeCommand> = {
       values.history.purge(key, below);
       values.own.attach({ kind: 'purge', key, below });
       return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : below };
+    },
+  },
+  compact: {
+    code: 84,
+    fields: { id: commandId, revision: count },
+    answer({ header }, { revision }) {
+      const facts = header.history;
+      noteFeature(revisionsFeature, header);
+      if (revision > facts.revision) return { kind: 'compact', verdict: 'future', revision: facts.revision };
+      // As in etcd, revision 0 is accepted as long as nothing is compacted.
+      const isCompacted = facts.compactedRevision > 0 && revision <= facts.compactedRevision;
+      if (!isCompacted) facts.compactedRevision = revision;
+      return { kind: 'compact', verdict: isCompacted ? 'compacted' : 'applied', revision: facts.revision };
     },
   },
 };

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '@skerry/base';
-import { prefixEnd, type StateKeys } from '../../store/keys.ts';
+import { prefixEnd } from '@skerry/api';
+import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 
 /** Begins the name of a leader's note (`writes/lease-ends.ts`); no client may name a lease so. */

@@ -1,0 +1,22 @@
+import type { ClientRequest } from '@skerry/api';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../turn/validate.ts';
+import { historyDisabled } from './history-queries.ts';
+
+/** True for the operations that order all keys of the region by revision. */
+export function needsOneCounter(operation: ClientRequest['operation']): boolean {
+  const { kind } = operation;
+  return kind === 'changes' || kind === 'compact' || (kind === 'range' && operation.select !== undefined);
+}
+
+export const severalCounters = {
+  kind: 'error',
+  code: 'BAD_REQUEST',
+  detail: 'each partition counts its own revisions, so this operation needs a region with one partition',
+} as const;
+
+/** Why the region cannot serve such an operation; null: it can, once its history has begun. */
+export function refusalOfRevisions(turn: Turn): (Refusal & { readonly kind: 'error' }) | null {
+  if (turn.slices.count > 1) return severalCounters;
+  return turn.mayUseHistory ? null : historyDisabled;
+}
