@@ -10,6 +10,7 @@ import {
   valueChangeLayout,
   valueViewLayout,
 } from '../../packages/protocol/src/layouts.ts';
+import { operandLayout, stepLayout, stepResultLayout } from '../../packages/protocol/src/program-layouts.ts';
 
 /** The message layouts in `docs/protocol.md`. */
 export function describeLayouts(): string {
@@ -19,6 +20,9 @@ export function describeLayouts(): string {
     describeUnion('Changes', valueChangeLayout),
     describeUnion('Transaction compares', compareLayout),
     describeUnion('Transaction operations', txnOperationLayout),
+    describeUnion('Program steps', stepLayout),
+    describeUnion('Operands of conditions', operandLayout),
+    describeUnion('Step results', stepResultLayout),
     describeUnion('Server messages', serverControlLayout),
     describeUnion('Responses', answerLayout),
     describeUnion('Views', valueViewLayout),

@@ -1,6 +1,7 @@
 import type { Answer } from './answers.ts';
 import { contentBytes } from './contents.ts';
 import type { ControlOperation } from './operations.ts';
+import { programResultBytes } from './program.ts';
 import { ticketText, type Ticket } from './ticket.ts';
 
 /** A smaller result takes less space than the log entry that would discard it. */
@@ -13,6 +14,7 @@ const acknowledgementTimeoutMs = 5_000;
  */
 export function isLargeResult(answer: Answer): boolean {
   if (answer.kind === 'key') return (answer.value?.length ?? 0) + contentBytes(answer.view) > largeResultBytes;
+  if (answer.kind === 'program') return programResultBytes(answer) > largeResultBytes;
   if (answer.kind !== 'txn') return false;
   return answer.results.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0) > largeResultBytes;
 }

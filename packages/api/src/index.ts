@@ -14,6 +14,7 @@ export type * from './front-end.ts';
 export * from './history.ts';
 export * from './intervals.ts';
 export * from './changes.ts';
+export * from './program.ts';
 export * from './range.ts';
 export * from './rollback.ts';
 export { bytesIn, contentBytes } from './contents.ts';

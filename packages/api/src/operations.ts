@@ -1,6 +1,7 @@
 import type { ClientId, NodeId, RegionId, ReplicaId } from '@skerry/base';
 import type { ChangesOperation, CompactOperation } from './changes.ts';
 import type { HistoryOperation, RangeOperation } from './history.ts';
+import type { ProgramOperation } from './program.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
 /**
@@ -9,7 +10,7 @@ import type { ValueChange, ValueType } from './value-types.ts';
  * Keys are well-formed text of 1 to 1024 UTF-8 bytes. Values are bytes. `null` is "no such key", as a value and as
  * the `oldValue` of a swap (create if absent) or its `newValue` (delete if it matches).
  */
-export type Operation = ReadOperation | WriteOperation;
+export type Operation = ReadOperation | WriteOperation | ProgramOperation;
 
 export type ReadOperation =
   | { readonly kind: 'get'; readonly key: string; readonly consistent: boolean; readonly r?: number }

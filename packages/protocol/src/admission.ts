@@ -15,6 +15,7 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'set':
     case 'delete':
     case 'update':
+    case 'program':
       return operation.consistent ? firstPartitionQueue + (partition ?? 0) : localQueue;
     case 'swap':
     case 'txn':

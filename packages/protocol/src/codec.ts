@@ -22,7 +22,7 @@ import {
   type RequestMessage,
   type ServerMessage,
 } from './messages.ts';
-import type { ControlOperation, Operation } from '@skerry/api';
+import { programWrites, type ControlOperation, type Operation } from '@skerry/api';
 import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wire.ts';
 
 /**
@@ -89,6 +89,8 @@ export function isWrite(operation: Operation | ControlOperation): boolean {
     case 'leaseKeepAlive':
     case 'leaseRevoke':
       return true;
+    case 'program':
+      return programWrites(operation.steps);
     default:
       return false;
   }

@@ -24,6 +24,7 @@ import {
   type RecordField,
   type UnionField,
 } from './layout.ts';
+import { programAnswers, programOperations, programRecords } from './program-layouts.ts';
 import type { ClientMessage, ClientLimits, Member, RegionClients, SeenMessage, ServerMessage } from './messages.ts';
 import type {
   After,
@@ -161,6 +162,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     replicated: [32, {}],
     ...historyOperations,
     ...intervalOperations,
+    ...programOperations,
   },
   'UNKNOWN_OPERATION',
 );
@@ -328,6 +330,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   replicated: [21, { replicatedTo: list(regionName), timeout: bool }],
   ...historyAnswers,
   ...intervalAnswers,
+  ...programAnswers,
 });
 
 const requestId = integer(0, 0xffff_ffff);
@@ -396,6 +399,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   partitionStatus,
   ...historyRecords,
   ...intervalRecords,
+  ...programRecords,
 ];
 
 export type ServerControlMessage = Exclude<ServerMessage, { readonly kind: 'answer' }>;

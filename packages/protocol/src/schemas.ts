@@ -15,6 +15,7 @@ import {
   selectShape,
   summarySchema,
 } from './interval-schemas.ts';
+import { programAnswerShape, programOperationShape } from './program-schemas.ts';
 import { isRead, isWrite } from './codec.ts';
 import { changeFields, errorCodes, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
 import type { ClientMessage, ServerMessage } from './messages.ts';
@@ -200,6 +201,7 @@ const operation = z.discriminatedUnion('kind', [
     ...selectShape,
   }),
   intervalOperationSchema,
+  z.strictObject(programOperationShape),
   z.strictObject({ kind: z.literal('purge'), key }),
   z.strictObject({ kind: z.literal('historyStatus') }),
   z.strictObject({ kind: z.literal('setHistory'), enabled: z.boolean() }),
@@ -349,6 +351,7 @@ const answer = z.discriminatedUnion('kind', [
   }),
   intervalAnswerSchema,
   z.strictObject({ kind: z.literal('historyStatus'), partitions: z.array(historyStatus) }),
+  z.strictObject(programAnswerShape),
   statusAnswer,
   z.strictObject({
     kind: z.literal('voters'),

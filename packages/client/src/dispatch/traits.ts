@@ -2,6 +2,7 @@ import {
   contentBytes,
   frameBytesMaxDefault,
   partitionOf,
+  programWrites,
   type ControlOperation,
   type Operation,
 } from '@skerry/protocol';
@@ -65,6 +66,8 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'evictRegion':
     case 'forceVoters':
       return { ...other, repeatable: false, patient: true };
+    case 'program':
+      return programWrites(operation.steps) ? writeTraits(0, true, other.bytes) : readTraits(0, operation.consistent);
     case 'txn': {
       const operations = [...operation.then, ...operation.otherwise];
       const partition = txnPartition(operation.compares, operations, partitionCount);

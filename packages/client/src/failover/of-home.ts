@@ -18,6 +18,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'range':
     case 'changes':
     case 'compact':
+    case 'program':
     case 'historyStatus':
     case 'setHistory':
       return true;
@@ -67,5 +68,6 @@ const staysInRegion: ReadonlySet<string> = new Set([
   'range',
   'changes',
   'compact',
+  'program',
   'setHistory',
 ]);

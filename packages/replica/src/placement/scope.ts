@@ -1,4 +1,4 @@
-import type { PartitionId } from '@skerry/base';
+import { partitionId, type PartitionId } from '@skerry/base';
 import type { After, ClientRequest } from '@skerry/api';
 import { ownReceipt, ownTicket } from '../state/names.ts';
 import { overlaps } from '../state/slice.ts';
@@ -9,6 +9,8 @@ type AnyOperation = ClientRequest['operation'];
 
 /** A sub-request names its partition, so any key will do. No client can store a value of another type under this one. */
 export const placeholderKey = '\u0000';
+
+const firstPartition: readonly PartitionId[] = [partitionId(0)];
 
 export function isKeyRead(operation: AnyOperation): operation is Extract<AnyOperation, { kind: 'get' | 'read' }> {
   return operation.kind === 'get' || operation.kind === 'read';
@@ -65,6 +67,8 @@ export function scopeOf(
       const ticket = ownTicket(operation.ticket, region, slices.roots);
       return ticket === null ? [] : slices.familyOf(ticket.partition);
     }
+    case 'program':
+      return firstPartition;
     case 'txn':
       // Its home: from there it gets to the others, wherever these are.
       return keysOf(operation)

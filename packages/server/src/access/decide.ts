@@ -1,7 +1,9 @@
 import { compareText } from '@skerry/base';
+import { programAccesses } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { showOutcome, usesReservedId } from './outcomes.ts';
+import { programRefusal } from './programs.ts';
 import { allRights, isOwnKey, ownPrefix, type AccessAction, type Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
@@ -53,6 +55,10 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
       ]);
     case 'txn':
       return named(request, rights, keysOf(operation));
+    case 'program': {
+      const why = programRefusal(operation, rights);
+      return why === null ? pass(request, rights === allRights ? null : showOutcome) : { kind: 'refuse', why };
+    }
     case 'list':
       return decideList(request, operation, rights);
     case 'watch':
@@ -139,6 +145,8 @@ export function isAdministration({ kind }: Operation): boolean {
 /** The keys that an operation names, or its prefix. */
 export function keysNamedBy(operation: Operation): readonly string[] {
   if (operation.kind === 'txn') return [...new Set(keysOf(operation).map(([, key]) => key))];
+  if (operation.kind === 'program')
+    return [...new Set(programAccesses(operation.steps).map(({ interval }) => interval.key))];
   if ('key' in operation) return [operation.key];
   return 'prefix' in operation ? [operation.prefix] : [];
 }

@@ -6,6 +6,7 @@ import {
   parseTicket,
   ticketText,
   type Answer,
+  type ProgramStep,
   type RequestMessage,
 } from '@skerry/protocol';
 import type { FastifyInstance } from 'fastify';
@@ -41,6 +42,10 @@ const list = { kind: 'list', after: '', limit: 100, consistent: true, keysOnly: 
 const past = { limit: 100, consistent: true } as const;
 const range = { ...past, kind: 'range', after: '', changedOnly: true, timeMs: 0 } as const;
 const interval = { ...past, kind: 'range', prefix: false, after: '', changedOnly: false, select: {} } as const;
+
+const program = (...steps: ProgramStep[]): Operation => ({ kind: 'program', steps, consistent: true });
+const isSecret = { interval: { key }, relation: '=', operand: { kind: 'value', value } } as const;
+const branch = { kind: 'branch', conditions: [], then: [], otherwise: [] } as const;
 
 /** `expected` is a pattern for the error code or the kind of the answer. */
 const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
@@ -78,6 +83,18 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
     ['changes', { kind: 'changes', key: '', end: '', fromRevision: 1, filtered: true, within: ['secret/'] }],
   ],
   compact: [['FORBIDDEN', { kind: 'compact', key: '', revision: 1 }]],
+  program: [
+    program({ kind: 'read', read: { key } }),
+    program({ kind: 'read', read: { key: 'shop/', end: '', countOnly: true } }),
+    program({ kind: 'put', key, value }),
+    program({ kind: 'put', key: own, value, onlyIf: isSecret }),
+    program({ kind: 'delete', interval: { key: 'secret/', end: 'shop0' } }),
+    program({ kind: 'delete', interval: { key: own }, onlyIf: isSecret }),
+    program({ kind: 'assert', condition: isSecret }),
+    program({ kind: 'lock', action: 'acquire', key, value, session: 'any' }),
+    program({ ...branch, conditions: [isSecret] }),
+    program({ ...branch, otherwise: [{ ...branch, then: [{ kind: 'read', read: { key } }] }] }),
+  ].map((operation) => ['FORBIDDEN', operation]),
   purge: [['FORBIDDEN', { kind: 'purge', key }]],
   historyStatus: [['historyStatus', { kind: 'historyStatus' }]],
   setHistory: [['FORBIDDEN', { kind: 'setHistory', enabled: false }]],

@@ -1,5 +1,6 @@
 import { parseTicket } from '@skerry/protocol';
 import { orderIn, type ClientRequest, type KeyedAnswer, type NodeAnswer } from '@skerry/replica';
+import { visiblePartOf } from './programs.ts';
 import type { Rights } from './rights.ts';
 
 /**
@@ -34,6 +35,8 @@ export function showOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
       });
       return { ...answer, results };
     }
+    case 'program':
+      return visiblePartOf(answer, rights);
     case 'receipt':
       if (mayWrite) return answer;
       if (subject === undefined) return { ...answer, version: null };

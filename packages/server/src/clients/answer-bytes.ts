@@ -1,4 +1,4 @@
-import { contentBytes, type Answer, type ValueView } from '@skerry/protocol';
+import { contentBytes, programResultBytes, type Answer, type ValueView } from '@skerry/protocol';
 
 /** What a message costs beside its keys and values, about. */
 const overheadBytes = 64;
@@ -15,6 +15,8 @@ export function answerBytes(answer: Answer): number {
     case 'list':
     case 'history':
       return sum(answer.entries);
+    case 'program':
+      return overheadBytes + programResultBytes(answer);
     case 'txn':
       return sum(answer.results);
     case 'watch':

@@ -10,7 +10,15 @@ import {
   replicaIdMax,
   type Random,
 } from '@skerry/base';
-import { changeFields, isRead, isWrite, valueTypes, type RequestMessage } from '@skerry/protocol';
+import {
+  changeFields,
+  isRead,
+  isWrite,
+  valueTypes,
+  type Condition,
+  type ProgramStep,
+  type RequestMessage,
+} from '@skerry/protocol';
 
 type Operation = RequestMessage['operation'];
 type Generators = { readonly [Kind in Operation['kind']]: () => Omit<Extract<Operation, { kind: Kind }>, 'kind'> };
@@ -93,6 +101,38 @@ export class Nonsense {
           version: this.#pick(null, this.#text()),
         } as const,
       );
+    const interval = () => ({ key: prefix(), ...this.#pick({}, {}, { end: prefix() }) });
+    const decimal = (): string => this.#pick('0', '18446744073709551615', this.#text());
+    const condition = (): Condition => ({
+      interval: interval(),
+      relation: this.#pick('=', '!=', '<', '>'),
+      operand: this.#pick(
+        { kind: 'value', value: this.#bytes() },
+        { kind: 'modRevision', number: this.#pick(this.#count(), -huge) },
+        { kind: 'leaseNumber', decimal: decimal() },
+        { kind: 'session', session: this.#text() },
+      ),
+    });
+    const programStep = (depth: number): ProgramStep => {
+      const branch = (): ProgramStep[] => (depth === 0 ? [] : this.#few(() => programStep(depth - 1)));
+      return this.#pick<(() => ProgramStep)[]>(
+        () => ({
+          kind: 'read',
+          read: { ...interval(), ...this.#pick({}, { revision: this.#pick(2, this.#count()) }) },
+        }),
+        () => ({ kind: 'put', key: key(), value: value(), ...leased(), ...this.#pick({}, { flags: decimal() }) }),
+        () => ({ kind: 'delete', interval: interval(), report: 'previous' }),
+        () => ({ kind: 'assert', condition: condition() }),
+        () => ({
+          kind: 'lock',
+          action: this.#pick('acquire', 'release'),
+          key: key(),
+          value: this.#bytes(),
+          session: lease(),
+        }),
+        () => ({ kind: 'branch', conditions: this.#few(condition), then: branch(), otherwise: branch() }),
+      )();
+    };
     const member = () => ({
       // Replacing or removing real members is a valid way to take a region down.
       ...(this.#flag()
@@ -141,6 +181,7 @@ export class Nonsense {
         ...this.#pick({}, { fromRevision: this.#pick(2, this.#count()) }, { progressEveryMs: this.#positive() }),
       }),
       compact: () => ({ key: '', revision: this.#pick(2, this.#count()) }),
+      program: () => ({ steps: this.#few(() => programStep(2)), consistent: this.#rarely(() => false, true) }),
       purge: () => ({ key: key() }),
       historyStatus: () => ({}),
       setHistory: () => ({ enabled: this.#rarely(() => false, true) }),
