@@ -53,3 +53,11 @@ test('a region whose only peer is unreachable marks reads behind until it is dec
   expect(await db.get('k')).not.toHaveProperty('behind');
   expect(await region.readiness('a', 'synced')).toMatchObject({ status: 200 });
 });
+
+test('a new node is ready only once its region knows its addresses, which commands need to reach it', async () => {
+  const region = await TestRegion.start(['a']);
+  onTestFinished(() => region.stop());
+  await region.untilReady('a');
+  const listed = await fetch(`${region.running()[0]?.server.adminUrl}/admin/members`);
+  expect(await listed.json()).toMatchObject({ members: [{ node: 'a', peerUrl: expect.stringMatching(/^ws:/) }] });
+});

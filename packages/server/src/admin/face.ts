@@ -185,7 +185,10 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     if (absence !== null) throw new HttpError(absence.code, absence.detail);
     const unrolled = mode === 'rolling' ? options.whyNotRolled() : null;
     if (unrolled !== null) throw new HttpError('NO_LEADER', unrolled);
-    if (mode === 'consistent' || mode === 'synced') requireLeaders(status(), started()?.mesh.strangers() ?? []);
+    if (mode === 'consistent' || mode === 'synced') {
+      requireLeaders(status(), started()?.mesh.strangers() ?? []);
+      requireAnnounced(config.node, options.regions());
+    }
     const why = notSynchronized(options.regions());
     if (mode === 'synced' && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
     // Another region that lags or is away makes this one no less ready.
@@ -209,6 +212,13 @@ function requireLeaders({ partitions }: NodeStatus, strangers: readonly NodeId[]
       ? ''
       : `; ${strangers.join(', ')} restarted without data and cannot vote: see docs/lost-disks.md to recover the region`;
   throw new HttpError('NO_LEADER', `partitions without a leader: ${without.join(', ')}${why}`);
+}
+
+/** A new node commits its addresses shortly after the first election. Until then, commands that look it up cannot reach it. */
+function requireAnnounced(node: string, regions: readonly RegionStatus[]): void {
+  const own = regions.find(({ state }) => state === 'self');
+  if (own?.nodes.some((member) => member.node === node) === false)
+    throw new HttpError('NO_LEADER', `the region has not recorded the addresses of ${node} yet`);
 }
 
 async function administer(requests: OpenRequests, { raw }: FastifyRequest, request: ClientRequest): Promise<void> {

@@ -33,7 +33,11 @@ const region = (name: string, change: Partial<RegionStatus> = {}): RegionStatus 
   clockOffsetMs: -500,
   ...change,
 });
-const own = region('region-1', { state: 'self', clockOffsetMs: 0 });
+const own = region('region-1', {
+  state: 'self',
+  clockOffsetMs: 0,
+  nodes: [{ node: nodeId('fake'), clientUrl: 'ws://c', peerUrl: 'ws://p', adminUrl: 'http://a' }],
+});
 
 test('readiness shows the lag of every other region, and is not lost by it', async () => {
   const server = await start(own, region('region-2'), region('region-3', { state: 'down', clockOffsetMs: null }));
