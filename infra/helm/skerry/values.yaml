@@ -48,6 +48,12 @@ external:
   serviceType: ''
   annotations: {}
 
+# Serve the etcd v3 API on port 7113, and the Consul API on port 7114. Both require `partitions: 1`.
+etcd:
+  enabled: false
+consul:
+  enabled: false
+
 storage:
   size: 10Gi
   className: ''

@@ -102,6 +102,22 @@ release must keep it, because removing the field scales down to one pod.
 {{- join "," $urls -}}
 {{- end }}
 
+{{/* A JSON object with the ports of the enabled front ends, by name. */}}
+{{- define "skerry.frontEnds" -}}
+{{- $ports := dict -}}
+{{- range $name, $port := dict "etcd" 7113 "consul" 7114 -}}
+{{- if dig $name "enabled" false $.Values.AsMap -}}{{- $_ := set $ports $name $port -}}{{- end -}}
+{{- end -}}
+{{- toJson $ports -}}
+{{- end }}
+
+{{/* Their entries in the ports of a Service. */}}
+{{- define "skerry.frontEndPorts" -}}
+{{- range $name, $port := include "skerry.frontEnds" . | fromJson }}
+    - { name: {{ $name }}, port: {{ $port }} }
+{{- end -}}
+{{- end }}
+
 {{/* region=url|url,region=url */}}
 {{- define "skerry.regions" -}}
 {{- $regions := list -}}
@@ -124,6 +140,10 @@ release must keep it, because removing the field scales down to one pod.
 {{- range $urls -}}
 {{- if and $derived.hasTls (hasPrefix "ws:" .) -}}{{- fail (printf "regions.%s: %s is not a TLS address, but TLS is enabled: use wss://" $name .) -}}{{- end -}}
 {{- end -}}
+{{- end -}}
+{{- range $name, $_ := include "skerry.frontEnds" . | fromJson -}}
+{{- if gt (int $.Values.partitions) 1 -}}{{- fail (printf "%s.enabled requires a region with one partition: set partitions=1" $name) -}}{{- end -}}
+{{- if $derived.isImage02 -}}{{- fail (printf "%s.enabled requires version 0.3: set image.tag" $name) -}}{{- end -}}
 {{- end -}}
 {{- if and .Values.tls.secret $derived.issuer -}}{{- fail "tls: set either secret or certManager.issuerRef, not both" -}}{{- end -}}
 {{- if and $derived.serviceType (not $derived.externalDomain) -}}{{- fail "external.serviceType needs external.domain, the domain under which other clusters reach the pods" -}}{{- end -}}

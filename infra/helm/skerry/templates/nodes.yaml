@@ -79,6 +79,9 @@ spec:
             - { name: SKERRY_ADVERTISE_CLIENT_URL, value: '{{ $derived.ws }}://$(SKERRY_NODE).{{ $derived.advertisedDomain }}:7110' }
             - { name: SKERRY_ADVERTISE_PEER_URL, value: '{{ $derived.ws }}://$(SKERRY_NODE).{{ $derived.advertisedDomain }}:7111' }
             - { name: SKERRY_ADVERTISE_ADMIN_URL, value: '{{ $derived.http }}://$(SKERRY_NODE).{{ $derived.advertisedDomain }}:7112' }
+            {{- range $name, $port := include "skerry.frontEnds" . | fromJson }}
+            - { name: SKERRY_{{ upper $name }}_PORT, value: {{ $port | quote }} }
+            {{- end }}
             {{- if $derived.hasTls }}
             - { name: SKERRY_TLS_CA, value: '/tls/{{ if $derived.issuer }}$(SKERRY_NODE)-{{ end }}ca.pem' }
             - { name: SKERRY_TLS_CERT, value: /tls/$(SKERRY_NODE).pem }
@@ -115,6 +118,9 @@ spec:
             - { name: clients, containerPort: 7110 }
             - { name: nodes, containerPort: 7111 }
             - { name: admin, containerPort: 7112 }
+            {{- range $name, $port := include "skerry.frontEnds" . | fromJson }}
+            - { name: {{ $name }}, containerPort: {{ $port }} }
+            {{- end }}
           # Replaying a large journal from a slow disk can take minutes.
           startupProbe:
             httpGet: { path: /livez, port: admin, scheme: {{ upper $derived.http }} }

@@ -10,6 +10,7 @@ spec:
   selector: {{- include "skerry.labels" . | nindent 4 }}
   ports:
     - { name: clients, port: 7110 }
+    {{- include "skerry.frontEndPorts" . }}
 ---
 # Gives each node a DNS name. Nodes must resolve each other before they are ready, or they could never form a quorum.
 apiVersion: v1
@@ -30,6 +31,7 @@ spec:
     - { name: clients, port: 7110 }
     - { name: nodes, port: 7111 }
     - { name: admin, port: 7112 }
+    {{- include "skerry.frontEndPorts" $ }}
 {{- if $derived.serviceType }}
 {{- range $i := until $derived.podsMax }}
 {{- $pod := printf "%s-%d" $.Release.Name $i }}
@@ -52,5 +54,6 @@ spec:
     - { name: clients, port: 7110 }
     - { name: nodes, port: 7111 }
     - { name: admin, port: 7112 }
+    {{- include "skerry.frontEndPorts" $ }}
 {{- end }}
 {{- end }}
