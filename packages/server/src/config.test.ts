@@ -143,6 +143,9 @@ describe('loadConfig', () => {
       { bootstrap: ['b'], peers: 'b=ws://b:1' },
       /^bootstrap: must include this node, a$/,
     ],
+    ['one port for two front ends', { etcdPort: 5, consulPort: 5 }, /^consulPort: must differ/],
+    ['a front end with several partitions', { etcdPort: 5, partitions: 2 }, /^etcdPort: requires a region with one/],
+    ['a front end without history', { consulPort: 5, history: false }, /^consulPort: requires history/],
     ['one port for two listeners', { clientPort: 5, peerPort: 5 }, /^clientPort: .* must differ/],
     [
       'every address without one to advertise',

@@ -36,6 +36,8 @@ describe('the layout of a dev cluster', () => {
       { sizes: [1, 10] },
       '--nodes must be an integer from 1 to 9',
     ],
+    ['a front end with several partitions', { etcd: true, partitions: 2 }, 'require one partition, not 2'],
+    ['a Consul port beyond the last', { basePort: 65_202, consul: true }, 'would listen on port 65536'],
     ['half a partition', { partitions: 0.5 }, '--partitions'],
     ['ports beyond the last', { basePort: 65_400 }, 'the last node would listen on port 65732'],
   ])('refuses %s', (_, change, message) => {
@@ -47,6 +49,12 @@ describe('the layout of a dev cluster', () => {
     expect(report).toBe(
       '{"ready":true,"regions":[{"name":"region-1","nodes":[{"name":"region-1-1","client":"ws://127.0.0.1:7110","admin":"http://127.0.0.1:7112"}]}]}',
     );
+  });
+
+  test('puts etcd three ports above the client port and Consul four, and reports both', () => {
+    expect(readyReport(planDevCluster({ ...options, sizes: [1], etcd: true, consul: true }))).toMatchObject({
+      regions: [{ nodes: [{ etcd: 'http://127.0.0.1:7113', consul: 'http://127.0.0.1:7114' }] }],
+    });
   });
 
   test('gives each region its own size', () => {
