@@ -39,6 +39,9 @@ catalogs:
     diff:
       specifier: ^9.0.0
       version: 9.0.0
+    etcd3:
+      specifier: 1.1.2
+      version: 1.1.2
     fast-check:
       specifier: ^4.10.2
       version: 4.10.2
@@ -84,6 +87,9 @@ catalogs:
     prom-client:
       specifier: ^15.1.3
       version: 15.1.3
+    protobufjs:
+      specifier: ^8.8.1
+      version: 8.8.1
     reflect-metadata:
       specifier: ^0.2.2
       version: 0.2.2
@@ -277,6 +283,28 @@ importers:
         specifier: workspace:*
         version: link:../base
 
+  packages/etcd:
+    dependencies:
+      '@skerry/api':
+        specifier: workspace:*
+        version: link:../api
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../base
+      '@skerry/sockets':
+        specifier: workspace:*
+        version: link:../sockets
+      lossless-json:
+        specifier: 'catalog:'
+        version: 4.3.3
+      protobufjs:
+        specifier: 'catalog:'
+        version: 8.8.1
+    devDependencies:
+      etcd3:
+        specifier: 'catalog:'
+        version: 1.1.2
+
   packages/link-direct:
     dependencies:
       '@skerry/base':
@@ -360,6 +388,9 @@ importers:
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt
+      '@skerry/etcd':
+        specifier: workspace:*
+        version: link:../etcd
       '@skerry/link-direct':
         specifier: workspace:*
         version: link:../link-direct
@@ -1857,6 +1888,10 @@ packages:
     resolution: {integrity: sha512-dYDWdjSl5RNb7SgPxGQcRU+GtvP7s2fpkrY0r432PcOIaZ0/rBcxEZnQN67iJhFuQiVw754JDoPruPCNdGsbjg==}
     engines: {node: '>=12.0.0'}
 
+  protobufjs@8.8.1:
+    resolution: {integrity: sha512-d9e9179bjXSJdpJ3+R9fP8hzXsnKLyxTjHLG1dUzje8a27pPyXCe6PrcRtgx2rjoM3IZzHd2vAs+6J/BsO1k7Q==}
+    engines: {node: '>=12.0.0'}
+
   proxy-compare@3.0.1:
     resolution: {integrity: sha512-V9plBAt3qjMlS1+nC8771KNf6oJ12gExvaxnNzN/9yVRLdTv/lc+oJlnSzrdYDAvBfTStPCoiaCOTmTs0adv7Q==}
 
@@ -3200,6 +3235,10 @@ snapshots:
       '@protobufjs/pool': 1.1.0
       '@protobufjs/utf8': 1.1.2
       '@types/node': 20.19.43
+      long: 5.3.2
+
+  protobufjs@8.8.1:
+    dependencies:
       long: 5.3.2
 
   proxy-compare@3.0.1: {}

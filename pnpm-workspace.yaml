@@ -17,6 +17,7 @@ catalog:
   axe-core: ^4.14.1
   commander: ^14.0.3
   diff: ^9.0.0
+  etcd3: 1.1.2
   fast-check: ^4.10.2
   fastify: ^5.12.8
   github-slugger: ^2.0.0
@@ -32,6 +33,7 @@ catalog:
   playwright-core: ^1.64.1
   preact: ^11.2.0
   prom-client: ^15.1.3
+  protobufjs: ^8.8.1
   reflect-metadata: ^0.2.2
   rolldown: ^1.2.19
   typescript: ~7.0.2
@@ -45,6 +47,7 @@ catalog:
 ignoredBuiltDependencies:
   - lmdb
   - msgpackr-extract
+  - protobufjs
 
 publicHoistPattern:
   - '@skerry/*'

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { alone } from './alone.mjs';
+import { generateEtcdCodec } from './etcd-codec.mjs';
 import { cacheDirectory, CommandError, root, run } from './process.mjs';
 
 /** What the workspace has besides `packages`. */
@@ -19,9 +20,12 @@ const env = {
   XDG_STATE_HOME: cacheDirectory,
 };
 
-/** Installs what the lockfile names, unless the last install was of the same lockfile and manifests. */
+/** Installs what the lockfile names, unless the last install was of the same lockfile and manifests, and generates code. */
 export function install() {
-  return alone(installNow);
+  return alone(async () => {
+    await installNow();
+    await generateEtcdCodec(stampFile);
+  });
 }
 
 async function installNow() {

@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, cpSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { rolldown, type OutputOptions, type Plugin } from 'rolldown';
 import type { BundledPackages } from './bundled-packages.ts';
@@ -57,6 +57,8 @@ export async function bundleProgram(repository: string, folder: string, bundled:
   cpSync(join(consoleBuild, 'page'), join(folder, 'console'), { recursive: true });
   const consoleModules = JSON.parse(readFileSync(join(consoleBuild, 'modules.json'), 'utf8')) as string[];
   bundled.add(consoleModules.map((path) => resolve(consoleBuild, path)));
+  // The etcd codec is generated from this package's definitions.
+  bundled.add([realpathSync(join(repository, 'packages', 'etcd', 'node_modules', 'etcd3', 'package.json'))]);
 }
 
 /** A node's parts are in `server.cjs` alone, which is loaded for all that is about `skerry server`. */

@@ -19,7 +19,7 @@ export const repositoryRoot: string = fileURLToPath(new URL('../..', import.meta
 
 export const sourceExtensions: readonly string[] = ['.ts', '.tsx', '.mts', '.js', '.mjs', '.cjs'];
 
-const notOurs = new Set(['node_modules', 'dist', '.git', '.cache', '.skerry', 'coverage', 'tmp']);
+const notOurs = new Set(['node_modules', 'dist', 'generated', '.git', '.cache', '.skerry', 'coverage', 'tmp']);
 
 /** The path of every file below `directory`, without dependencies and build output. It does not need git. */
 export function listFiles(directory = ''): string[] {
