@@ -19,7 +19,7 @@ const etcdModule = 'test/compat/etcd/go';
 
 /** @type {readonly CompatProgram[]} */
 export const compatPrograms = [
-  { name: 'etcd', version: '3.7.4', source: 'Go', module: etcdModule, package: './etcd', isQuick: true },
+  { name: 'etcd', version: '3.7.4', source: 'Go', module: etcdModule, package: './cmd/etcd', isQuick: true },
   {
     name: 'etcdctl',
     version: '3.7.4',
@@ -27,6 +27,29 @@ export const compatPrograms = [
     module: etcdModule,
     package: 'go.etcd.io/etcd/etcdctl/v3',
     isQuick: true,
+  },
+  {
+    name: 'etcd-differential',
+    version: '3.7.4',
+    source: 'Go',
+    module: etcdModule,
+    package: './cmd/differential',
+    isQuick: true,
+  },
+  {
+    name: 'etcd-linearizability',
+    version: '3.7.4',
+    source: 'Go',
+    module: etcdModule,
+    package: './cmd/linearizability',
+  },
+  { name: 'etcd-load', version: '3.7.4', source: 'Go', module: 'test/bench/go-generator', package: '.' },
+  {
+    name: 'kubernetes-storage',
+    version: '0.37.2',
+    source: 'Go',
+    module: etcdModule,
+    package: './cmd/kubernetes-storage',
   },
   { name: 'coredns', version: '1.14.7', source: 'Go', module: 'test/compat/clients/coredns', package: '.' },
   { name: 'consul-template', version: '0.41.1', source: 'Go', package: 'github.com/hashicorp/consul-template' },
