@@ -3,6 +3,7 @@ import type { ChangesAnswer, CompactAnswer, CompactedAnswer } from './changes.ts
 import type { ErrorCode } from './errors.ts';
 import type { HistoryAnswer, HistoryStatusAnswer, RangeAnswer } from './history.ts';
 import type { ProgramAnswer } from './program.ts';
+import type { LeasesAnswer } from './leases.ts';
 import type { ValueView } from './value-types.ts';
 
 /**
@@ -66,6 +67,7 @@ export interface VotersAnswer {
 export type Answer =
   | KeyAnswer
   | VotersAnswer
+  | LeasesAnswer
   | HistoryAnswer
   | RangeAnswer
   | ProgramAnswer
@@ -104,6 +106,8 @@ export type Answer =
       readonly outcome: Outcome;
       readonly ttlMs: number;
       readonly ticket?: string;
+      /** Of a lease that was granted without a key: the partition's revision right after the operation. */
+      readonly revision?: number;
     }
   /** `ended`: there are no such leases. `timeout`: of the others some may not have been renewed. */
   | { readonly kind: 'renewed'; readonly ended: readonly string[]; readonly timeout: boolean }

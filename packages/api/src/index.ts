@@ -12,6 +12,8 @@ export type * from './operations.ts';
 export type * from './answers.ts';
 export type * from './front-end.ts';
 export * from './history.ts';
+export * from './leases.ts';
+export { isFlags } from './flags.ts';
 export * from './intervals.ts';
 export * from './changes.ts';
 export * from './program.ts';

@@ -2,6 +2,7 @@ import type { ClientId, NodeId, RegionId, ReplicaId } from '@skerry/base';
 import type { ChangesOperation, CompactOperation } from './changes.ts';
 import type { HistoryOperation, RangeOperation } from './history.ts';
 import type { ProgramOperation } from './program.ts';
+import type { LeaseGrantOperation, LeasesOperation } from './leases.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
 /**
@@ -33,6 +34,7 @@ export type ReadOperation =
     }
   /** The newest first. `before`: `next` of an earlier answer, or `PARTITION:NUMBER`, separated by commas: only these partitions, below these. */
   | { readonly kind: 'conflicts'; readonly prefix: string; readonly limit: number; readonly before?: string }
+  | LeasesOperation
   | HistoryOperation
   | RangeOperation;
 
@@ -83,8 +85,7 @@ export type WriteOperation =
   /** Erases the key's past values from the history of every region. */
   | { readonly kind: 'purge'; readonly key: string }
   | CompactOperation
-  /** `key` fixes the partition: a lease holds keys of one partition. Ids are chosen by the client: 1 to 64 of [A-Za-z0-9._-]. */
-  | { readonly kind: 'leaseGrant'; readonly lease: string; readonly ttlMs: number; readonly key: string }
+  | LeaseGrantOperation
   | { readonly kind: 'leaseKeepAlive'; readonly lease: string; readonly key: string }
   | { readonly kind: 'leaseRevoke'; readonly lease: string; readonly key: string };
 

@@ -93,6 +93,7 @@ export {
   flagValue,
   multiRegisterValues,
   partView,
+  registerFlags,
   registerValue,
   setHas,
   setValues,

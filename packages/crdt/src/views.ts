@@ -20,6 +20,11 @@ export function registerValue(value: Value | null): Uint8Array | null {
   return visibleAs(value, 'register')?.value ?? null;
 }
 
+/** The flags of a register; 0 if the key holds none. */
+export function registerFlags(value: Value | null): bigint {
+  return visibleAs(value, 'register')?.flags ?? 0n;
+}
+
 /** The concurrent values in order of their stamps, and the context that the next write names to replace them. */
 export function multiRegisterValues(
   value: Value | null,

@@ -28,6 +28,10 @@ export const nodeFeatures: FeaturesMessage = {
 export function withoutAddedFields<A extends Answer>(answer: A): A {
   if (answer.kind === 'regions')
     return { ...answer, regions: answer.regions.map(({ unconfirmed: _, synchronized: __, ...known }) => known) };
+  if (answer.kind === 'lease' && 'revision' in answer) {
+    const { revision: _, ...rest } = answer;
+    return rest as A;
+  }
   if ('stalenessMs' in answer) {
     const { stalenessMs: _, ...rest } = answer;
     return withoutAddedFields(rest as A);

@@ -28,6 +28,10 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'history':
     case 'range':
       return operation.consistent ? listQueue : localQueue;
+    case 'leases':
+      // A request that waits says nothing about the node's load.
+      if (operation.waitAbove !== undefined) return null;
+      return operation.consistent ? listQueue : localQueue;
     case 'conflicts':
       return localQueue;
     default:

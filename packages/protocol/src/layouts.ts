@@ -24,6 +24,7 @@ import {
   type RecordField,
   type UnionField,
 } from './layout.ts';
+import { leaseAnswers, leaseOperations, leaseRecords, sessionSettingsLayout } from './lease-layouts.ts';
 import { programAnswers, programOperations, programRecords } from './program-layouts.ts';
 import type { ClientMessage, ClientLimits, Member, RegionClients, SeenMessage, ServerMessage } from './messages.ts';
 import type {
@@ -143,7 +144,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     watch: [6, { key: keyText, prefix: bool, cursor: textOrNil }],
     receipt: [7, { receipt: text, wait: bool }],
     resolve: [8, { ticket: text }],
-    leaseGrant: [9, { lease, ttlMs: positive, key: keyText }],
+    leaseGrant: [9, { lease, ttlMs: positive, key: keyText, session: added(sessionSettingsLayout) }],
     leaseKeepAlive: [10, { lease, key: keyText }],
     leaseRevoke: [11, { lease, key: keyText }],
     conflicts: [12, { prefix: keyText, limit: positive, before: optional(text) }],
@@ -161,6 +162,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     forceVoters: [31, { region: regionName, voting: bool }],
     replicated: [32, {}],
     ...historyOperations,
+    ...leaseOperations,
     ...intervalOperations,
     ...programOperations,
   },
@@ -305,7 +307,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
     2,
     { timeout: bool, outcome, succeeded: bool, results: list(txnResult), ticket: optional(text), behind, replicatedTo },
   ],
-  lease: [3, { timeout: bool, outcome, ttlMs: uint, ticket: optional(text) }],
+  lease: [3, { timeout: bool, outcome, ttlMs: uint, ticket: optional(text), revision: added(uint) }],
   receipt: [
     4,
     {
@@ -329,6 +331,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   ],
   replicated: [21, { replicatedTo: list(regionName), timeout: bool }],
   ...historyAnswers,
+  ...leaseAnswers,
   ...intervalAnswers,
   ...programAnswers,
 });
@@ -398,6 +401,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   nodeStatus,
   partitionStatus,
   ...historyRecords,
+  ...leaseRecords,
   ...intervalRecords,
   ...programRecords,
 ];

@@ -113,6 +113,8 @@ const memberSpec = z.strictObject({
 const message = text.exactOptional();
 const historyQuery = { key, prefix: z.boolean(), limit: positive, consistent: z.boolean() };
 
+const session = z.strictObject({ behavior: z.enum(['release', 'delete']), lockDelayMs: uint, description: text });
+
 const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('get'), key, consistent: z.boolean(), r: positive.exactOptional() }),
   z.strictObject({
@@ -151,7 +153,16 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('watch'), key, prefix: z.boolean(), cursor: text.nullable() }),
   z.strictObject({ kind: z.literal('receipt'), receipt: text, wait: z.boolean() }),
   z.strictObject({ kind: z.literal('resolve'), ticket: text }),
-  z.strictObject({ kind: z.literal('leaseGrant'), lease, ttlMs: positive, key }),
+  z.strictObject({ kind: z.literal('leaseGrant'), lease, ttlMs: positive, key, session: session.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('leases'),
+    name: text,
+    prefix: z.boolean(),
+    after: key,
+    limit: uint,
+    consistent: z.boolean(),
+    waitAbove: uint.exactOptional(),
+  }),
   z.strictObject({ kind: z.literal('leaseKeepAlive'), lease, key }),
   z.strictObject({ kind: z.literal('leaseRevoke'), lease, key }),
   z.strictObject({ kind: z.literal('renewLeases'), leases: z.array(lease), key }),
@@ -297,6 +308,13 @@ const status = z.strictObject({
 const statusAnswer = z.strictObject({ kind: z.literal('status'), status });
 const ticket = text.exactOptional();
 const replicatedTo = z.array(region).exactOptional();
+const leaseInfo = z.strictObject({
+  lease: text,
+  ttlMs: uint,
+  remainingMs: uint,
+  session: session.extend({ createIndex: uint }).exactOptional(),
+  keys: z.array(text).exactOptional(),
+});
 
 const answer = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -332,7 +350,22 @@ const answer = z.discriminatedUnion('kind', [
     behind,
   }),
   z.strictObject({ kind: z.literal('renewed'), ended: z.array(lease), timeout: z.boolean() }),
-  z.strictObject({ kind: z.literal('lease'), timeout: z.boolean(), outcome, ttlMs: uint, ticket }),
+  z.strictObject({
+    kind: z.literal('lease'),
+    timeout: z.boolean(),
+    outcome,
+    ttlMs: uint,
+    ticket,
+    revision: uint.exactOptional(),
+  }),
+  z.strictObject({
+    kind: z.literal('leases'),
+    entries: z.array(leaseInfo),
+    next: text.nullable(),
+    revision: uint,
+    sessionIndex: uint,
+    timeout: z.boolean(),
+  }),
   z.strictObject({
     kind: z.literal('receipt'),
     state: z.enum(['accepted', 'promoted', 'merged', 'superseded', 'rejected', 'unknown']),

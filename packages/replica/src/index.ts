@@ -54,4 +54,12 @@ export type { PeerMessage } from './turn/peer-message.ts';
 export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
 export { Pace, type Flow } from './turn/pace.ts';
 export { orderIn } from './state/leases/lease-order.ts';
-export { leaseKeysIn, leaseQueryRequest, withGrantRecord, type LeaseKeys } from './writes/lease-keys.ts';
+export {
+  isForeignLease,
+  withLeaseViewer,
+  type LeaseUser,
+  leaseKeysIn,
+  leaseQueryRequest,
+  withGrantRecord,
+  type LeaseKeys,
+} from './writes/lease-keys.ts';

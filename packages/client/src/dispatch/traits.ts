@@ -45,6 +45,8 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'regions':
     case 'voters':
       return other;
+    case 'leases':
+      return { ...other, patient: operation.waitAbove !== undefined };
     case 'receipt':
       return { ...other, patient: operation.wait };
     case 'renewLeases':

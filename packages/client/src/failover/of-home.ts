@@ -11,6 +11,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'leaseKeepAlive':
     case 'renewLeases':
     case 'leaseRevoke':
+    case 'leases':
     case 'transferLeadership':
     case 'changeMembers':
     case 'splitPartitions':

@@ -4,6 +4,7 @@ import { checkLimit } from '../limits.ts';
 import { mixDot, mixStamp } from '../mixing.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
 import type { Renaming, Taken, TypeDescription } from '../type.ts';
+import { readUnsigned, writeUnsigned } from '../wide-integers.ts';
 
 /**
  * Last-writer-wins register (Johnson and Thomas 1975): the write with the highest stamp is the value. A delete is the
@@ -17,6 +18,8 @@ export interface RegisterState {
   readonly value: Uint8Array | null;
   /** The write that the writer saw as the value; null if it saw none. Tells an overwrite from a conflict. */
   readonly replaces: Dot | null;
+  /** An unsigned 64-bit number that the writer stored with the value. It is absent if it is 0, and on a tombstone. */
+  readonly flags?: bigint;
 }
 
 /** Set if `value` is bytes, delete if it is null. */
@@ -24,11 +27,14 @@ export interface RegisterOperation {
   readonly type: 'register';
   readonly value: Uint8Array | null;
   readonly replaces: Dot | null;
+  readonly flags?: bigint;
 }
 
 export interface RegisterRequest {
   readonly type: 'register';
   readonly value: Uint8Array;
+  /** Version 0.2 cannot decode flags other than 0. */
+  readonly flags?: bigint | undefined;
 }
 
 export interface DeletedRegister {
@@ -77,9 +83,12 @@ export const register: TypeDescription<
     return delta(decodeWrite(r), dot, stamp);
   },
 
-  prepare(state, { value }, { limits }) {
+  prepare(state, { value, flags }, { limits }) {
     checkLimit(limits, 'valueBytesMax', value.length);
-    return { type: 'register', value, replaces: state?.dot ?? null };
+    const replaces = state?.dot ?? null;
+    if (flags === undefined || flags === 0n) return { type: 'register', value, replaces };
+    if (!isFlags(flags)) throw new RangeError(`the flags ${flags} are not an unsigned 64-bit number`);
+    return { type: 'register', value, replaces, flags };
   },
   delta,
   takes: replaced,
@@ -106,7 +115,12 @@ export const register: TypeDescription<
 };
 
 function delta(op: RegisterOperation, dot: Dot, stamp: Stamp): RegisterState {
-  return { type: 'register', stamp, dot, value: op.value, replaces: op.replaces };
+  const state: RegisterState = { type: 'register', stamp, dot, value: op.value, replaces: op.replaces };
+  return op.flags === undefined ? state : { ...state, flags: op.flags };
+}
+
+function isFlags(flags: bigint): boolean {
+  return flags > 0n && flags < 1n << 64n;
 }
 
 function replaced({ replaces }: DeletedRegister): Taken {
@@ -147,18 +161,28 @@ function compareRegisters(a: RegisterState, b: RegisterState): number {
     compareDots(a.dot, b.dot) ||
     Number(a.value !== null) - Number(b.value !== null) ||
     compareBytes(a.value ?? emptyBytes, b.value ?? emptyBytes) ||
+    Math.sign(Number((a.flags ?? 0n) - (b.flags ?? 0n))) ||
     Number(a.replaces !== null) - Number(b.replaces !== null) ||
     (a.replaces === null || b.replaces === null ? 0 : compareDots(a.replaces, b.replaces))
   );
 }
 
-function encodeWrite(w: ByteWriter, op: Pick<RegisterOperation, 'value' | 'replaces'>): void {
-  w.bool(op.value !== null);
+/** Takes the place of the boolean that says whether there is a value. The flags and the value follow. */
+const hasFlags = 2;
+
+function encodeWrite(w: ByteWriter, op: Omit<RegisterOperation, 'type'>): void {
+  if (op.flags === undefined) w.bool(op.value !== null);
+  else writeUnsigned(w.u8(hasFlags), op.flags);
   if (op.value !== null) w.bytes(op.value);
   encodeOptionalDot(w, op.replaces);
 }
 
 function decodeWrite(r: ByteReader): RegisterOperation {
+  if (r.skipU8(hasFlags)) {
+    const flags = readUnsigned(r);
+    if (!isFlags(flags)) throw new DecodeError(`invalid flags of a register: ${flags}`);
+    return { type: 'register', value: r.bytes(), replaces: decodeOptionalDot(r), flags };
+  }
   const value = r.bool() ? r.bytes() : null;
   return { type: 'register', value, replaces: decodeOptionalDot(r) };
 }

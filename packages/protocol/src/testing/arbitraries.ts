@@ -99,6 +99,11 @@ const afters: fc.Arbitrary<After> = fc.record(
 );
 const milliseconds = fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0);
 
+const sessionSettings = {
+  behavior: fc.constantFrom('release' as const, 'delete' as const),
+  lockDelayMs: uint,
+  description: text,
+};
 const historyQuery = { key: text, prefix: fc.boolean(), limit: positive, consistent: fc.boolean() };
 
 export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
@@ -127,7 +132,11 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('watch'), key: text, prefix: fc.boolean(), cursor: nullable(text) }),
   fc.record({ kind: kind('receipt'), receipt: text, wait: fc.boolean() }),
   fc.record({ kind: kind('resolve'), ticket: text }),
-  fc.record({ kind: kind('leaseGrant'), lease, ttlMs: positive, key: text }),
+  record({ kind: kind('leaseGrant'), lease, ttlMs: positive, key: text }, { session: fc.record(sessionSettings) }),
+  record(
+    { kind: kind('leases'), name: text, prefix: fc.boolean(), after: text, limit: uint, consistent: fc.boolean() },
+    { waitAbove: uint },
+  ),
   fc.record({ kind: kind('leaseKeepAlive'), lease, key: text }),
   fc.record({ kind: kind('renewLeases'), leases: fc.array(lease), key: text }),
   fc.record({ kind: kind('leaseRevoke'), lease, key: text }),
@@ -273,6 +282,19 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
   ),
   fc.record({ kind: kind('renewed'), ended: fc.array(lease), timeout: fc.boolean() }),
   record({ kind: kind('lease'), timeout: fc.boolean(), outcome, ttlMs: uint }, { ticket: text }),
+  fc.record({
+    kind: kind('leases'),
+    entries: few(
+      record(
+        { lease, ttlMs: uint, remainingMs: uint },
+        { session: fc.record({ ...sessionSettings, createIndex: uint }), keys: few(text) },
+      ),
+    ),
+    next: nullable(text),
+    revision: uint,
+    sessionIndex: uint,
+    timeout: fc.boolean(),
+  }),
   record(
     {
       kind: kind('receipt'),

@@ -1,6 +1,7 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { parseReceipt, ticketText, type After, type Answer, type Causality, type ClientRequest } from '@skerry/api';
 import { isHistoryQuery, mergeQuery, timedOutQuery } from '../reads/history-pages.ts';
+import { timedOutLeases } from '../reads/lease-reads.ts';
 import { mergeAnswers, timedOutList } from '../reads/merge.ts';
 import { afterFeature } from '../state/features.ts';
 import { ownReceipt } from '../state/names.ts';
@@ -331,6 +332,8 @@ function lateAnswer(
     case 'history':
     case 'range':
       return timedOutQuery(operation);
+    case 'leases':
+      return timedOutLeases;
     case 'renewLeases':
       return { kind: 'renewed', ended: [], timeout: true };
     case 'receipt':

@@ -59,6 +59,8 @@ export function scopeOf(
     case 'leaseRevoke':
     case 'renewLeases':
       return slices.familyOf(slices.partitionOf(operation.key));
+    case 'leases':
+      return [slices.partitionOf('')];
     case 'receipt': {
       const slice = ownReceipt(operation.receipt, region, slices.roots)?.slice;
       return slice === undefined ? [] : slices.familyOf(slice.id).filter((id) => overlaps(slice, slices.of(id)));

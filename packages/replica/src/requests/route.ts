@@ -4,6 +4,7 @@ import { scopeOf } from '../placement/scope.ts';
 import { isHistoryQuery } from '../reads/history-pages.ts';
 import { needsOneCounter } from '../reads/revisions.ts';
 import type { Turn } from '../turn/turn.ts';
+import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import type { OpenRequest } from './open-request.ts';
 
 /**
@@ -21,6 +22,7 @@ export function routeOf(open: OpenRequest, turn: Turn, places: Places): Route {
   // These need a region with one partition, and the serve stage refuses them in any other.
   if (needsOneCounter(open.request.operation)) return 'serve';
   if (open.request.operation.kind === 'purge' && turn.regionHistory().generation === 0) return 'serve';
+  if (refusalOfKeyless(open.request.operation, turn) !== null) return 'serve';
   const scope = scopeOf(open.request.operation, turn);
   // During a split some partition numbers are unused. They count as absent, so that only the existing ones are read.
   if (scope === 'all')

@@ -82,7 +82,7 @@ export class RequestRouter {
   }
 
   get isBehind(): boolean {
-    return this.subRequests.isBehind || this.#waitStage.isBehind;
+    return this.subRequests.isBehind || this.#waitStage.isBehind || this.#serveStage.leaseReads.isBehind;
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -204,6 +204,7 @@ export class RequestRouter {
   flush(): void {
     this.#lagging.flush();
     this.#waitStage.flush();
+    this.#serveStage.leaseReads.flush();
     this.subRequests.flush();
   }
 

@@ -13,6 +13,7 @@ import { conflictsPage } from '../reads/conflicts.ts';
 import { historyDisabled } from '../reads/history-queries.ts';
 import type { HistoryReads } from '../reads/history-reads.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
+import { LeaseReads } from '../reads/lease-reads.ts';
 import { inScope, type Lists } from '../reads/lists.ts';
 import { tellReceipt } from '../reads/receipt-reads.ts';
 import { refusalOfRevisions } from '../reads/revisions.ts';
@@ -26,7 +27,8 @@ import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { errorAnswer, isOfOtherWrite, reusedId, withSubject, writeAnswer } from '../writes/answers.ts';
-import { afterGrantRecord, serveLeaseQuery } from '../writes/lease-keys.ts';
+import { refusalOfKeyless } from '../writes/keyless-leases.ts';
+import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimit } from '../writes/limited.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteEnd } from '../writes/waiting-writes.ts';
@@ -48,6 +50,7 @@ export interface ServeParts {
 
 /** The serve stage: hands a request whose partitions are on this node to the part that carries it out. */
 export class ServeStage {
+  readonly leaseReads: LeaseReads;
   readonly #turn: Turn;
   readonly #parts: ServeParts;
   readonly #read = (key: string): KeyRecord | null =>
@@ -61,6 +64,7 @@ export class ServeStage {
     this.#historyStatus = historyStatus;
     this.#turn = turn;
     this.#parts = parts;
+    this.leaseReads = new LeaseReads(turn);
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -111,10 +115,11 @@ export class ServeStage {
       case 'txn':
       case 'purge':
       case 'compact':
+        return this.#write(open, operation, request);
       case 'leaseGrant':
       case 'leaseKeepAlive':
       case 'leaseRevoke':
-        return this.#write(open, operation, request);
+        return refusalOfKeyless(operation, this.#turn) ?? this.#write(open, operation, request);
       case 'regions':
       case 'addRegion':
       case 'evictRegion':
@@ -156,7 +161,18 @@ export class ServeStage {
   }
 
   #query(open: OpenRequest, operation: ClientRequest['operation'], request: ClientRequest): void {
+    const refusal = refusalOfKeyless(operation, this.#turn);
+    if (refusal !== null) return this.refuse(open, refusal.code, refusal.detail);
     switch (operation.kind) {
+      case 'leases': {
+        const query = {
+          partition: this.#serving(open),
+          operation,
+          viewer: leaseViewerOf(request),
+          asking: open.asking(),
+        };
+        return this.leaseReads.read(query, request.timeoutMs);
+      }
       case 'list':
         return this.#parts.lists.read({ operation, scope: open.partitions }, request.timeoutMs, open.asking());
       case 'conflicts':
@@ -204,7 +220,7 @@ export class ServeStage {
       const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#turn.options.limits);
       if (tooLarge !== null) return tooLarge;
     }
-    const command = toCommand(operation, id);
+    const command = toCommand(operation, id, request.author);
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
     if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, asker: open }))
       return null;

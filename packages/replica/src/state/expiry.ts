@@ -1,5 +1,6 @@
 import { clientId } from '@skerry/base';
-import { deleteKey, type Machine } from './machine.ts';
+import { endLease } from './leases/ending.ts';
+import type { Machine } from './machine.ts';
 import { touchOfLease } from './transactions/locks.ts';
 
 import type { Retention } from './retention.ts';
@@ -11,7 +12,7 @@ const expireCountMax = 2_048;
 /** Of receipts more: they go page by page, and quorum-less writes are the fastest. */
 const expireReceiptsMax = 131_072;
 
-/** Ends leases, sessions, idempotency keys, receipts and conflicts whose time is over. */
+/** Ends leases, lock delays, client sessions, idempotency keys, receipts and conflicts whose time is over. */
 export function expire(state: Machine, retention: Retention): void {
   const { header, store } = state;
   if (header.reseeding === null) {
@@ -20,12 +21,11 @@ export function expire(state: Machine, retention: Retention): void {
       .due(header.clusterMs, expireCountMax)
       .filter((lease) => state.spanning.isIdle || !state.spanning.keepsOut(touchOfLease(state.leases, lease)));
     // All keys are looked up first: a range that follows a change costs as much as there are changes.
-    const ended = due.map((lease) => ({ lease, keys: state.leases.keysOf(lease) }));
-    for (const { lease, keys } of ended) {
-      for (const key of keys) deleteKey(state, key);
-      state.leases.remove(lease);
-    }
+    const isKeyed = (lease: string): boolean => state.leases.find(lease)?.keyless === null;
+    const ended = due.map((lease) => ({ lease, keys: isKeyed(lease) ? state.leases.keysOf(lease) : undefined }));
+    for (const { lease, keys } of ended) endLease(state, lease, keys);
   }
+  state.leases.lockDelays.collect(header.clusterMs, expireCountMax);
   expireSessions(state, retention);
   state.idempotency.expire(expireCountMax);
   expireReceipts(state, retention);

@@ -27,10 +27,14 @@ export const features: readonly string[] = [
   'safeEviction',
   'idempotency',
   'revisions',
+  'flags',
 ];
 
 /** A partition that uses it has, or has had, a history (see `history/`), and commands can carry an author and a message. */
 export const revisionsFeature = 'revisions';
+
+/** Registers can have flags, in every region. */
+export const flagsFeature = 'flags';
 
 /** The IDs of commands and pending writes can carry an idempotency key. Other regions never see it. */
 export const idempotencyFeature = 'idempotency';
@@ -91,7 +95,11 @@ export function noteFeature(name: string, header: FeaturesInUse): void {
 }
 
 export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
-  for (const { type } of parts) if (features.includes(type)) noteFeature(type, header);
+  for (const part of parts) {
+    if (part.type !== 'register') {
+      if (features.includes(part.type)) noteFeature(part.type, header);
+    } else if (part.flags !== undefined) noteFeature(flagsFeature, header);
+  }
 }
 
 export function goesByNames({ features: used }: FeaturesInUse): boolean {

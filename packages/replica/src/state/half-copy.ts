@@ -12,10 +12,10 @@ const stepRecords = 256;
 const stepBytes = 256 * 1_024;
 
 /**
- * Records that both halves go on with (see `store/keys.ts`): sessions, idempotency keys, leases, receipts, region logs,
+ * Records that both halves go on with (see `store/keys.ts`): sessions, idempotency keys, leases, lock delays, receipts, region logs,
  * the history, and what is known of deletes. The ledger, the feed, members and places stay with the half that keeps the number.
  */
-const shared: ReadonlySet<string> = new Set('HIJKPcrxzeytagvdw');
+const shared: ReadonlySet<string> = new Set('HIJKLMNPcrxzeytagvdw');
 
 /** The generation in which the half that goes is put together; the other one has what a partition has before it is told anything. */
 export const halfGeneration = 1;

@@ -25,6 +25,8 @@ export type CommandResult =
   | { readonly kind: 'refused'; readonly value: Uint8Array | null; readonly stamp: Stamp | null }
   | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnResult[] }
   | { readonly kind: 'lease'; readonly ttlMs: number }
+  /** Of a lease without a key: the partition's revision after the command. */
+  | { readonly kind: 'leaseAt'; readonly ttlMs: number; readonly revision: number }
   /** Of a partition that has split: the others of its family are to do the same. `isFound` false: there was nothing to revoke. */
   | ({ readonly kind: 'leaseOrder'; readonly isFound: boolean } & LeaseOrder)
   /** A write of another type than the register, and the value after it; null: not told. */
@@ -103,6 +105,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
   keyReused: [20, {}],
+  leaseAt: [60, { ttlMs: count, revision: count }],
   compact: [21, { verdict: oneOf('verdict', ['applied', 'compacted', 'future']), revision: count }],
 });
 

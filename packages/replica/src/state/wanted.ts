@@ -32,6 +32,7 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
     case 'promote':
       return { name: dotToText(command.write.op.dot), touch: { writes: [command.write.key], reads: [] } };
     case 'leaseRevoke':
+    case 'leaseDrain':
       return named(command, touchOfLease(machine.leases, command.lease));
     case 'txnPrepare': {
       const name = textOfName(command.txn);

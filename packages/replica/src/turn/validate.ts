@@ -1,5 +1,6 @@
 import { isWellFormed, utf8Length } from '@skerry/base';
 import { addressFields, addressProblem } from './addresses.ts';
+import { grantProblem, leasesProblem } from './validate-leases.ts';
 import type { ReplicaLimits } from './replica-api.ts';
 import { needsQuorum } from '@skerry/crdt';
 import {
@@ -7,6 +8,7 @@ import {
   changeFields,
   leasesPerRequestMax,
   messageBytesMax,
+  noKey,
   type ControlOperation,
   type FieldKinds,
   type Operation,
@@ -52,13 +54,16 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
         refusalOfLease(operation.lease)
       );
     case 'leaseGrant':
-      if (!Number.isSafeInteger(operation.ttlMs) || operation.ttlMs < 1 || operation.ttlMs > 366 * 24 * 3_600_000) {
-        return { code: 'BAD_REQUEST', detail: 'ttlMs must be between 1 ms and one year' };
-      }
-      return refusalOfKey(operation.key, limits) ?? refusalOfLease(operation.lease);
+      return (
+        badRequest(grantProblem(operation)) ??
+        refusalOfLeaseKey(operation.key, limits) ??
+        refusalOfLease(operation.lease)
+      );
+    case 'leases':
+      return badRequest(leasesProblem(operation, limits));
     case 'leaseKeepAlive':
     case 'leaseRevoke':
-      return refusalOfKey(operation.key, limits) ?? refusalOfLease(operation.lease);
+      return refusalOfLeaseKey(operation.key, limits) ?? refusalOfLease(operation.lease);
     case 'renewLeases':
       return refusalOfRenewals(operation, limits);
     case 'txn':
@@ -93,8 +98,12 @@ function refusalOfRenewals(
       detail: `one request can renew at most ${leasesPerRequestMax} leases, not ${operation.leases.length}`,
     };
   return (
-    refusalOfKey(operation.key, limits) ?? operation.leases.map(refusalOfLease).find((one) => one !== null) ?? null
+    refusalOfLeaseKey(operation.key, limits) ?? operation.leases.map(refusalOfLease).find((one) => one !== null) ?? null
   );
+}
+
+function refusalOfLeaseKey(key: string, limits: ReplicaLimits): Refusal | null {
+  return key === noKey ? null : refusalOfKey(key, limits);
 }
 
 function refusalOfMessage(message = ''): Refusal | null {

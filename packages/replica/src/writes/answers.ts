@@ -131,6 +131,8 @@ export function writeAnswer(operation: WriteOperation['kind'] | 'resolve', ticke
       };
     case 'lease':
       return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: end.ttlMs };
+    case 'leaseAt':
+      return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: end.ttlMs, revision: end.revision };
     case 'leaseOrder':
       return writeAnswer(
         operation,

@@ -6,11 +6,10 @@ import type { PartitionCore } from '../group/core.ts';
 import { sessionBirthMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
 import { touchOfLease } from '../state/transactions/locks.ts';
+import { endsPerStepMax as stepMax } from '../state/leases/ending.ts';
 import { orderIn } from '../state/leases/lease-order.ts';
 import { noteMark } from '../state/leases/leases.ts';
 
-/** Leases and keys that end in one turn: a few milliseconds of work. */
-const stepMax = 128;
 /** A note that nobody took away is of no use any more: all have forgotten the client. */
 const noteMs = 48 * 3_600_000;
 
@@ -32,7 +31,8 @@ interface Revocation {
  * is a lease, too: its name says who revokes what. The next leader finds it, and goes on, before it lets anybody hear that the
  * revocation is not applied.
  *
- * Where there are other regions, every lease ends here, because its keys need {@link ExactDeletes}.
+ * Where there are other regions, every lease ends here, because its keys need {@link ExactDeletes}. A keyless lease is the
+ * exception: the state machine ends its keys exactly, and one step's keys in one revision (`state/leases/ending.ts`).
  */
 export class LeaseEnds {
   readonly #partition: PartitionCore;
@@ -123,7 +123,8 @@ export class LeaseEnds {
         return true;
       }
       const keys = state.leases.keysOf(lease, 2 * stepMax).slice(stepMax);
-      this.#deleteAll(keys);
+      if (!this.#isKeyless(lease)) this.#deleteAll(keys);
+      else if (keys.length > 0) this.#propose((id) => ({ kind: 'leaseDrain', id, lease }));
       if (keys.length > 0) return true;
       this.#revoked.delete(lease);
     }
@@ -133,9 +134,9 @@ export class LeaseEnds {
     if (due.length === 0) this.#untilMs = null;
     let left = stepMax;
     for (const lease of due) {
-      if (left === 0) break;
+      if (left <= 0) break;
       const keys = state.leases.keysOf(lease, left);
-      if (keys.length < left) {
+      if (keys.length < left || this.#isKeyless(lease)) {
         this.#propose((id) => ({ kind: 'leaseRevoke', id, lease }));
         left -= keys.length + 1;
         continue;
@@ -160,7 +161,8 @@ export class LeaseEnds {
   holdsBack(command: Uint8Array, kind: Command['kind'] | undefined): boolean {
     if (kind === 'fence') return this.#isNew;
     const isRevoked = kind === 'leaseRevoke';
-    if (!isRevoked && (this.#untilMs === null || (kind !== 'leaseGrant' && kind !== 'leaseKeepAlive'))) return false;
+    const isExtended = kind === 'leaseGrant' || kind === 'leaseOpen' || kind === 'leaseKeepAlive';
+    if (!isRevoked && (this.#untilMs === null || !isExtended)) return false;
     const decoded = decodeCommand(new ByteReader(command));
     if (!('lease' in decoded) || decoded.lease === null || decoded.id.client === this.#client) return false;
     const { leases } = this.#partition.state;
@@ -187,7 +189,7 @@ export class LeaseEnds {
     const { leases } = this.#partition.state;
     const { id, lease } = decodeCommand(new ByteReader(revocation)) as Extract<Command, { kind: 'leaseRevoke' }>;
     const found = leases.find(lease);
-    if (found === null || !this.#mayApply(id) || (orderIn(id) > 0 && orderIn(id) <= found.order)) return [];
+    if (found?.keyless !== null || !this.#mayApply(id) || (orderIn(id) > 0 && orderIn(id) <= found.order)) return [];
     // A client's revocation that waits for a transaction can still be fenced.
     if (id.client !== this.#client && this.#isLocked(lease)) return [];
     return leases.keysOf(lease, stepMax).flatMap((key) => this.#exactDelete(key) ?? []);
@@ -202,6 +204,10 @@ export class LeaseEnds {
   #isLocked(lease: string): boolean {
     const { leases, spanning } = this.#partition.state;
     return !spanning.isIdle && spanning.keepsOut(touchOfLease(leases, lease));
+  }
+
+  #isKeyless(lease: string): boolean {
+    return (this.#partition.state.leases.find(lease)?.keyless ?? null) !== null;
   }
 
   get #isReplicated(): boolean {

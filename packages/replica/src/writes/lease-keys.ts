@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { registerValue } from '@skerry/crdt';
-import { leasesPerRequestMax, type Answer, type ClientRequest } from '@skerry/api';
+import { leasesPerRequestMax, noKey, type Answer, type ClientRequest } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
 import type { WaitingRead } from '../group/reads.ts';
 import type { StateMachine } from '../state/state-machine.ts';
@@ -26,6 +26,26 @@ export interface LeaseKeys {
   readonly grantKey: string | null;
   /** Without such a record: an attached key that is under none of the query's prefixes, if there is one. */
   readonly outsideKey: string | null;
+  /** Present if a token granted the lease without a key. */
+  readonly owned?: { readonly owner: string; readonly isEmpty: boolean };
+}
+
+/** A caller that may not read, or not write, every key. */
+export interface LeaseUser {
+  /** The name of its token, if it has one. */
+  readonly name: string | null;
+  /** The prefixes that it has the needed access to, in order. None contains another. */
+  readonly prefixes: readonly string[];
+}
+
+/**
+ * True if the caller may not use the lease. It needs access to the key of the grant, or else to every attached key. The owner of a
+ * keyless lease needs neither, and has the lease to itself while no key is attached.
+ */
+export function isForeignLease({ grantKey, outsideKey, owned }: LeaseKeys, { name, prefixes }: LeaseUser): boolean {
+  if (grantKey !== null) return !prefixes.some((prefix) => grantKey.startsWith(prefix));
+  if (owned === undefined) return outsideKey !== null;
+  return owned.owner !== name && (owned.isEmpty || outsideKey !== null);
 }
 
 interface LeaseQuery {
@@ -34,7 +54,11 @@ interface LeaseQuery {
 }
 
 /** Only a server sets these fields; the client protocol has no encoding for them. */
-type LeaseRequest = ClientRequest & { readonly leaseQuery?: LeaseQuery; readonly recordsGrantKey?: true };
+type LeaseRequest = ClientRequest & {
+  readonly leaseQuery?: LeaseQuery;
+  readonly recordsGrantKey?: true;
+  readonly leaseViewer?: LeaseUser;
+};
 type LeaseAnswer = Answer & { readonly leaseKeys?: readonly LeaseKeys[] };
 
 interface Partition extends PartitionCore {
@@ -63,6 +87,15 @@ export function withGrantRecord(request: ClientRequest): LeaseRequest {
   return { ...request, recordsGrantKey: true };
 }
 
+/** Restricts a `leases` operation to the leases and keys that the caller may read. */
+export function withLeaseViewer(request: ClientRequest, leaseViewer: LeaseUser): LeaseRequest {
+  return { ...request, leaseViewer };
+}
+
+export function leaseViewerOf({ leaseViewer }: LeaseRequest): LeaseUser | null {
+  return leaseViewer ?? null;
+}
+
 /** Returns false if the request is no query. */
 export function serveLeaseQuery(
   partition: Partition,
@@ -88,7 +121,7 @@ export function serveLeaseQuery(
 /** Wraps the asker of a write, so that a grant that is to record its key is answered only after it has. */
 export function afterGrantRecord(partition: Partition, request: LeaseRequest, asker: Asker): Asker {
   const { operation, recordsGrantKey, timeoutMs } = request;
-  if (recordsGrantKey !== true || operation.kind !== 'leaseGrant') return asker;
+  if (recordsGrantKey !== true || operation.kind !== 'leaseGrant' || operation.key === noKey) return asker;
   const { lease } = operation;
   const { turn, writes } = partition;
   const startMs = turn.now.monoMs;
@@ -117,10 +150,13 @@ function isOvertaken(end: WriteEnd): boolean {
   return end.kind === 'error' && end.code === 'SEQUENCE_ANSWERED';
 }
 
-function leaseKeysOf(state: StateMachine, lease: string, prefixes: readonly string[]): LeaseKeys {
+export function leaseKeysOf(state: StateMachine, lease: string, prefixes: readonly string[]): LeaseKeys {
   const grantKey = grantKeyOf(state, lease);
   if (grantKey !== null) return { lease, grantKey, outsideKey: null };
-  return { lease, grantKey, outsideKey: state.leases.keyOutside(lease, prefixes) };
+  const { leases } = state;
+  const report = { lease, grantKey, outsideKey: leases.keyOutside(lease, prefixes) };
+  const owner = leases.find(lease)?.keyless?.owner ?? null;
+  return owner === null ? report : { ...report, owned: { owner, isEmpty: leases.keysOf(lease, 1).length === 0 } };
 }
 
 function grantKeyOf(state: StateMachine, lease: string): string | null {

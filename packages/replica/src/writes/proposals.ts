@@ -321,6 +321,7 @@ export class Proposals implements ProposalQueue {
     const { conflicts } = state.header;
     return (
       state.idempotency.isAnyDue(clusterMs) ||
+      state.leases.lockDelays.isAnyOver(clusterMs) ||
       state.receipts.isOver(limits.receiptCountMax) ||
       conflicts.next - conflicts.first > limits.ledgerCountMax ||
       state.regions.canCollect(clusterMs - timing.tombstoneKeepMs) ||

@@ -27,7 +27,7 @@ export class Renewals {
     for (const lease of leases) {
       const tell = (end: WriteEnd): void => {
         if (end.kind === 'error' && end.code === 'LEASE_NOT_FOUND') ended.push(lease);
-        else if (end.kind !== 'lease') timeout = true;
+        else if (end.kind !== 'lease' && end.kind !== 'leaseAt') timeout = true;
         left--;
         answerIfDone();
       };

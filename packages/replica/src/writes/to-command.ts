@@ -1,4 +1,4 @@
-import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
+import { noKey, type ClientRequest, type WriteId, type WriteOperation } from '@skerry/api';
 import { commandIdOf } from '../state/command-id.ts';
 import type { Command, CommandId } from '../state/command.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
@@ -19,7 +19,11 @@ export function withNote(id: WriteId, { operation, author }: ClientRequest): Wri
 const changingRegisters: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn']);
 
 /** null: it names a context that is none. */
-export function toCommand(operation: WriteOperation, writeId: WriteId): Extract<Command, { id: CommandId }> | null {
+export function toCommand(
+  operation: WriteOperation,
+  writeId: WriteId,
+  author: string | null = null,
+): Extract<Command, { id: CommandId }> | null {
   const id = commandIdOf(writeId);
   switch (operation.kind) {
     case 'set':
@@ -44,8 +48,11 @@ export function toCommand(operation: WriteOperation, writeId: WriteId): Extract<
       };
     case 'txn':
       return { kind: 'txn', id, compares: operation.compares, then: operation.then, otherwise: operation.otherwise };
-    case 'leaseGrant':
-      return { kind: 'leaseGrant', id, lease: operation.lease, ttlMs: operation.ttlMs };
+    case 'leaseGrant': {
+      const { lease, ttlMs, session = null } = operation;
+      if (operation.key !== noKey) return { kind: 'leaseGrant', id, lease, ttlMs };
+      return { kind: 'leaseOpen', id, lease, ttlMs, owner: author, session };
+    }
     case 'leaseKeepAlive':
     case 'leaseRevoke':
       return { kind: operation.kind, id, lease: operation.lease };

@@ -11,6 +11,7 @@ type ListOperation = Extract<Operation, { kind: 'list' }>;
 type TxnOperation = Extract<Operation, { kind: 'txn' }>;
 
 export const needsOperate = 'this operation requires a role that allows "operate"';
+const needsWrite = 'a lease requires a role that allows "write" on some prefix';
 
 /** Takes out of an answer what its caller may not see; null: nothing is left to tell. */
 export type Show = (answer: NodeAnswer, rights: Rights) => NodeAnswer | null;
@@ -46,7 +47,11 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     case 'renewLeases':
     case 'leaseRevoke':
       // What the lease itself needs is decided in `leases.ts`.
-      return named(request, rights, [['write', operation.key]]);
+      if (operation.key !== '') return named(request, rights, [['write', operation.key]]);
+      return rights.under('write', '').length > 0 ? pass(request) : { kind: 'refuse', why: needsWrite };
+    // The replica leaves out what the caller may not read: see `withViewer`.
+    case 'leases':
+      return pass(request);
     // It answers what stands there.
     case 'swap':
       return named(request, rights, [
@@ -147,6 +152,7 @@ export function keysNamedBy(operation: Operation): readonly string[] {
   if (operation.kind === 'txn') return [...new Set(keysOf(operation).map(([, key]) => key))];
   if (operation.kind === 'program')
     return [...new Set(programAccesses(operation.steps).map(({ interval }) => interval.key))];
+  if (operation.kind === 'leases') return [];
   if ('key' in operation) return [operation.key];
   return 'prefix' in operation ? [operation.prefix] : [];
 }

@@ -1,7 +1,7 @@
 import { withGrantRecord, type Answer, type ClientRequest } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, type Decision, type Show } from './decide.ts';
-import { decideLeases, leaseQueries } from './leases.ts';
+import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { bytesIn } from './rate-limit.ts';
 import { noRights } from './rights.ts';
 import type { Caller } from './table.ts';
@@ -44,7 +44,7 @@ export function judge(request: ClientRequest, caller: Caller, access: RequestAcc
   }
   const isRecorded = request.operation.kind === 'leaseGrant' && access.isOn === true;
   const author = request.id === undefined ? null : (caller.author ?? null);
-  const signed = author === null ? request : { ...request, author };
+  const signed = author === null ? withViewer(request, caller.author ?? null, rights) : { ...request, author };
   const decision = decide(isRecorded ? withGrantRecord(signed) : signed, rights);
   const queries = decision.kind === 'pass' ? leaseQueries(request, rights) : null;
   if (decision.kind === 'pass' && queries !== null) return inquire(decision, queries, { request, caller, audit });
@@ -58,7 +58,10 @@ function inquire(
 ): Inquiry {
   const { caller } = asked;
   const conclude = (answers: readonly Answer[]): Judgement => {
-    const final = decideLeases(decision.request, answers, caller.rights() ?? noRights);
+    const final = decideLeases(decision.request, answers, {
+      name: caller.author ?? null,
+      rights: caller.rights() ?? noRights,
+    });
     const shown = final.kind === 'pass' ? { ...final, show: final.show ?? decision.show } : final;
     return announce(shown, asked);
   };

@@ -1,15 +1,24 @@
 import {
+  isForeignLease,
   leaseKeysIn,
   leaseQueryRequest,
+  withLeaseViewer,
   type Answer,
   type ClientRequest,
   type LeaseKeys,
+  type LeaseUser,
   type NodeAnswer,
 } from '@skerry/replica';
 import type { Decision } from './decide.ts';
 import type { Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
+
+/** Tells the replica which leases and keys the caller of a `leases` operation may see. `name` is the name of its token. */
+export function withViewer(request: ClientRequest, name: string | null, rights: Rights): ClientRequest {
+  if (request.operation.kind !== 'leases' || rights.may('read', '')) return request;
+  return withLeaseViewer(request, { name, prefixes: rights.under('read', '') });
+}
 
 /**
  * The queries whose answers {@link decideLeases} needs; null if the request uses no lease, or the caller may write every key. Lease
@@ -25,12 +34,18 @@ export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Ri
 
 /**
  * Attaching, renewing and revoking need write access to the key that the lease was granted with. A lease without a record of that key
- * needs write access to all of its keys. A lease that does not exist is left for the replica to report.
+ * needs write access to all of its keys, unless the caller's token, `name`, granted it without a key.
+ * A lease that does not exist is left for the replica to report.
  */
-export function decideLeases(request: ClientRequest, answers: readonly Answer[], rights: Rights): Decision {
+export function decideLeases(
+  request: ClientRequest,
+  answers: readonly Answer[],
+  { name, rights }: { readonly name: string | null; readonly rights: Rights },
+): Decision {
+  const user = { name, prefixes: rights.under('write', '') };
   const failure = answers.find((answer) => answer.kind !== 'renewed' || answer.timeout);
   if (failure !== undefined) return { kind: 'answer', answer: failure.kind === 'error' ? failure : noQuorum };
-  const foreign = new Set(answers.flatMap((answer) => foreignLeases(leaseKeysIn(answer), rights)));
+  const foreign = new Set(answers.flatMap((answer) => foreignLeases(leaseKeysIn(answer), user)));
   const [first] = foreign;
   if (first === undefined) return { kind: 'pass', request, show: null };
   const { operation } = request;
@@ -54,10 +69,10 @@ const noQuorum: Answer = {
 };
 
 /** After a split, several partitions report on one lease, and only one of them has its record. */
-function foreignLeases(reports: readonly LeaseKeys[], rights: Rights): readonly string[] {
+function foreignLeases(reports: readonly LeaseKeys[], user: LeaseUser): readonly string[] {
   const recorded = new Set(reports.filter(({ grantKey }) => grantKey !== null).map(({ lease }) => lease));
-  const isForeign = ({ lease, grantKey, outsideKey }: LeaseKeys): boolean =>
-    grantKey === null ? outsideKey !== null && !recorded.has(lease) : !rights.may('write', grantKey);
+  const isForeign = (report: LeaseKeys): boolean =>
+    (report.grantKey !== null || !recorded.has(report.lease)) && isForeignLease(report, user);
   return reports.filter(isForeign).map(({ lease }) => lease);
 }
 

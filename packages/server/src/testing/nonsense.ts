@@ -190,7 +190,29 @@ export class Nonsense {
       update: () => ({ ...access(), ...copies('w'), change: this.#change() as never }),
       swap: () => ({ key: key(), newValue: value(), oldValue: value(), ...leased() }),
       txn: () => ({ compares: this.#few(compare), then: this.#few(step), otherwise: this.#few(step) }),
-      leaseGrant: () => ({ key: key(), lease: lease(), ttlMs: this.#pick(1, 60_000, this.#positive()) }),
+      leaseGrant: () => ({
+        lease: lease(),
+        ttlMs: this.#pick(1, 60_000, this.#positive()),
+        ...this.#pick(
+          { key: key() },
+          { key: '' },
+          {
+            key: '',
+            session: {
+              behavior: this.#pick('release' as const, 'delete' as const),
+              lockDelayMs: this.#count(),
+              description: this.#text(),
+            },
+          },
+        ),
+      }),
+      leases: () => ({
+        name: this.#pick('', lease(), this.#text()),
+        prefix: this.#flag(),
+        after: this.#rarely(key, ''),
+        limit: limit(),
+        consistent: this.#flag(),
+      }),
       leaseKeepAlive: () => ({ key: key(), lease: lease() }),
       leaseRevoke: () => ({ key: key(), lease: lease() }),
       renewLeases: () => ({ key: key(), leases: this.#few(lease) }),

@@ -1,11 +1,26 @@
+import type { SessionSettings } from '@skerry/api';
 import { commandId, type CommandId } from '../command-id.ts';
+import { noteFeature, revisionsFeature } from '../features.ts';
+import { endLease, endSomeKeys } from '../leases/ending.ts';
 import { orderIn, type LeaseOrder } from '../leases/lease-order.ts';
-import { deleteKey, type Machine, type Writes } from '../machine.ts';
-import { count, text } from '../record.ts';
+import { sessionFields, type Lease } from '../leases/leases.ts';
+import type { Machine, Writes } from '../machine.ts';
+import { count, optional, record, text } from '../record.ts';
 import type { CommandResult } from '../result.ts';
 
 export type LeaseCommand =
   | { readonly kind: 'leaseGrant'; readonly id: CommandId; readonly lease: string; readonly ttlMs: number }
+  /** Grants a lease without a key. It needs the feature `revisions`. */
+  | {
+      readonly kind: 'leaseOpen';
+      readonly id: CommandId;
+      readonly lease: string;
+      readonly ttlMs: number;
+      readonly owner: string | null;
+      readonly session: SessionSettings | null;
+    }
+  /** Ends some keys of a keyless lease, ahead of a revocation that has too many for one step. */
+  | { readonly kind: 'leaseDrain'; readonly id: CommandId; readonly lease: string }
   | { readonly kind: 'leaseKeepAlive'; readonly id: CommandId; readonly lease: string }
   /** Deletes the keys that hang on it. */
   | { readonly kind: 'leaseRevoke'; readonly id: CommandId; readonly lease: string };
@@ -24,14 +39,46 @@ export const leases: Writes<LeaseCommand> = {
     },
   },
 
+  leaseOpen: {
+    code: 91,
+    fields: {
+      id: commandId,
+      lease: text,
+      ttlMs: count,
+      owner: optional(text),
+      session: optional(record<SessionSettings>(sessionFields)),
+    },
+    answer(machine, { lease, ttlMs, owner, session: settings }) {
+      const { leases: all, header } = machine;
+      if (all.find(lease) !== null) return { kind: 'error', code: 'LEASE_EXISTS' };
+      noteFeature(revisionsFeature, header);
+      const session = settings && { ...settings, createIndex: all.raiseSessionIndex(header.history.revision) };
+      const keyless = { owner, session };
+      all.extend(lease, { ttlMs, order: 0, keyless }, header.clusterMs);
+      return resultOf(machine, { ttlMs, keyless });
+    },
+  },
+
+  leaseDrain: {
+    code: 92,
+    fields: { id: commandId, lease: text },
+    answer(machine, { lease }) {
+      const found = machine.leases.find(lease);
+      if (found !== null && found.keyless !== null) endSomeKeys(machine, lease, found);
+      return { kind: 'applied', stamp: null };
+    },
+  },
+
   leaseKeepAlive: {
     code: 6,
     fields: { id: commandId, lease: text },
-    answer({ leases: all, header }, { lease }) {
+    answer(machine, { lease }) {
+      const { leases: all, header } = machine;
       const found = all.find(lease);
-      if (found === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
+      if (found === null || (found.keyless !== null && found.ttlMs === 0))
+        return { kind: 'error', code: 'LEASE_NOT_FOUND' };
       all.extend(lease, found, header.clusterMs);
-      return { kind: 'lease', ttlMs: found.ttlMs };
+      return resultOf(machine, found);
     },
   },
 
@@ -40,20 +87,27 @@ export const leases: Writes<LeaseCommand> = {
     fields: { id: commandId, lease: text },
     answer(machine, { id, lease }) {
       if (orderIn(id) > 0) return obey(machine, { lease, ttlMs: 0, order: orderIn(id) });
-      const isFound = machine.leases.find(lease) !== null;
-      if (isFound) end(machine, lease);
+      const found = machine.leases.find(lease);
+      const isFound = found !== null;
+      endLease(machine, lease);
       // Also of one that is not here: the node that was to tell the others of an earlier revocation may have died.
       const ordered = nextOrder(machine, { lease, ttlMs: 0, isFound });
-      return ordered ?? (isFound ? { kind: 'lease', ttlMs: 0 } : { kind: 'error', code: 'LEASE_NOT_FOUND' });
+      return (
+        ordered ?? (isFound ? resultOf(machine, { ...found, ttlMs: 0 }) : { kind: 'error', code: 'LEASE_NOT_FOUND' })
+      );
     },
   },
 };
 
 type Ordered = Extract<CommandResult, { kind: 'leaseOrder' }>;
 
-function end(machine: Machine, lease: string): void {
-  for (const key of machine.leases.keysOf(lease)) deleteKey(machine, key);
-  machine.leases.remove(lease);
+function resultOf(
+  { values: { history } }: Machine,
+  { ttlMs, keyless }: Pick<Lease, 'ttlMs' | 'keyless'>,
+): CommandResult {
+  if (keyless === null) return { kind: 'lease', ttlMs };
+  history.endRevision();
+  return { kind: 'leaseAt', ttlMs, revision: history.facts.revision };
 }
 
 /** null: the partition never began to split. */
@@ -67,7 +121,7 @@ function nextOrder({ header }: Machine, what: Pick<Ordered, 'lease' | 'ttlMs' | 
 function obey(machine: Machine, { lease, ttlMs, order }: Omit<LeaseOrder, 'atMs'>): CommandResult {
   const found = machine.leases.find(lease);
   if (found === null || found.order < order) {
-    if (found !== null) end(machine, lease);
+    endLease(machine, lease);
     if (ttlMs > 0) machine.leases.extend(lease, { ttlMs, order }, machine.header.clusterMs);
   }
   return { kind: 'lease', ttlMs, isPassing: true } as CommandResult;

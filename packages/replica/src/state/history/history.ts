@@ -85,7 +85,17 @@ export class History {
     // A merge can rewrite what the register hides, without changing what readers see.
     if (before?.value != null && equalStamps(before.stamp, valueStamp(value)) && equalBytes(before.value, bytes))
       return current?.revisions;
-    const change = this.#change(key, before, { region, value });
+    return this.#write(key, before, { region, value });
+  }
+
+  /** Records that a register keeps its value and timestamp but loses its session. Returns its new revisions. */
+  touch(key: string, current: KeyRecord, region: RegionId): KeyRevisions | undefined {
+    if (!this.facts.isEnabled || !hasHistory(key)) return undefined;
+    return this.#write(key, this.versionOf(key, current), { region, value: current.value });
+  }
+
+  #write(key: string, before: Version | null, source: { region: RegionId | null; value: Value }): KeyRevisions {
+    const change = this.#change(key, before, source);
     change.deletedAs = null;
     const { revision, previous } = change;
     return {

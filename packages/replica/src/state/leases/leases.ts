@@ -1,47 +1,112 @@
-import { ByteReader, ByteWriter } from '@skerry/base';
-import { prefixEnd } from '@skerry/api';
+import { prefixEnd, type SessionInfo, type SessionSettings } from '@skerry/api';
+import { ByteReader, ByteWriter, compareText } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
+import { count, decoded, encoded, oneOf, optional, record, text, type Fields } from '../record.ts';
+import { LockDelays } from './lock-delays.ts';
 
 /** Begins the name of a leader's note (`writes/lease-ends.ts`); no client may name a lease so. */
 export const noteMark = '~';
 
-interface Lease {
+/** Begins the keys that Skerry itself stores. */
+const systemPrefix = '\u0000skerry/';
+
+export interface Lease {
+  /** 0: the lease is over, and only its keys remain to be ended. */
   readonly ttlMs: number;
   /** In cluster time. */
   readonly expiresMs: number;
   /** Of its grant, see `lease-order.ts`; 0: it had none. */
   readonly order: number;
+  /** Null if the lease was granted with a key. */
+  readonly keyless: Keyless | null;
 }
+
+/** What is stored for a lease that was granted without a key. It needs the feature `revisions`. */
+export interface Keyless {
+  /** The name of the token that granted the lease, if there was one. */
+  readonly owner: string | null;
+  readonly session: SessionInfo | null;
+}
+
+export const sessionFields: Fields<SessionSettings> = {
+  behavior: oneOf('session behavior', ['release', 'delete']),
+  lockDelayMs: count,
+  description: text,
+};
+
+const keylessLayout = record<Keyless>({
+  owner: optional(text),
+  session: optional(record<SessionInfo>({ ...sessionFields, createIndex: count })),
+});
 
 /** Leases of one partition: times in cluster time, which stands still while there is no leader, so none ends early. */
 export class Leases {
+  readonly lockDelays: LockDelays;
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #owns: (key: string) => boolean;
   /** No lease ends before this cluster time; found again after it has passed. */
   #nextExpiryMs: number | null = null;
+  #sessionIndex: number;
 
   constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
     this.#owns = owns;
     this.#keys = keys;
     this.#store = store;
+    this.lockDelays = new LockDelays(keys, store);
+    this.#sessionIndex = decoded(count, store.get(keys.range('N').from)) ?? 1;
+  }
+
+  /** Rises whenever a session is created or ends. */
+  get sessionIndex(): number {
+    return this.#sessionIndex;
+  }
+
+  /** The new index is above `revision` too, so it does not fall when a restore makes the revisions jump. */
+  raiseSessionIndex(revision: number): number {
+    this.#sessionIndex = Math.max(this.#sessionIndex, revision) + 1;
+    this.#store.defer(this.#keys.range('N').from, encoded(count, this.#sessionIndex));
+    return this.#sessionIndex;
   }
 
   find(lease: string): Lease | null {
-    const record = this.#store.get(this.#keys.lease(lease));
-    if (record === undefined) return null;
-    const reader = new ByteReader(record);
-    return { ttlMs: reader.varint(), expiresMs: reader.u48(), order: reader.remaining > 0 ? reader.varint() : 0 };
+    const stored = this.#store.get(this.#keys.lease(lease));
+    if (stored === undefined) return null;
+    const reader = new ByteReader(stored);
+    return {
+      ttlMs: reader.varint(),
+      expiresMs: reader.u48(),
+      order: reader.remaining > 0 ? reader.varint() : 0,
+      keyless: reader.remaining > 0 ? keylessLayout.read(reader) : null,
+    };
+  }
+
+  /** Like {@link find}, but null for a lease that is over. */
+  findLive(lease: string): Lease | null {
+    const found = this.find(lease);
+    return found?.ttlMs === 0 ? null : found;
+  }
+
+  isSession(lease: string): boolean {
+    return (this.find(lease)?.keyless?.session ?? null) !== null;
+  }
+
+  /** True if the lease is a session whose keys outlive it. */
+  releases(lease: string): boolean {
+    return this.find(lease)?.keyless?.session?.behavior === 'release';
   }
 
   /** Makes the lease or lengthens it to `ttlMs` from now. */
-  extend(lease: string, { ttlMs, order }: Pick<Lease, 'ttlMs' | 'order'>, clusterMs: number): void {
+  extend(lease: string, terms: Pick<Lease, 'ttlMs' | 'order'> & Partial<Lease>, clusterMs: number): void {
     const old = this.find(lease);
+    const { ttlMs, order, keyless = old?.keyless ?? null } = terms;
     if (old !== null) this.#store.deferDelete(this.#keys.leaseExpiry(old.expiresMs, lease));
     const expiresMs = clusterMs + ttlMs;
     const writer = new ByteWriter(16).varint(ttlMs).u48(expiresMs);
-    this.#store.defer(this.#keys.lease(lease), (order === 0 ? writer : writer.varint(order)).finish());
+    if (order !== 0 || keyless !== null) writer.varint(order);
+    if (keyless !== null) keylessLayout.write(writer, keyless);
+    this.#store.defer(this.#keys.lease(lease), writer.finish());
     this.#store.defer(this.#keys.leaseExpiry(expiresMs, lease), new Uint8Array(0));
     if (this.#nextExpiryMs !== null && expiresMs < this.#nextExpiryMs) this.#nextExpiryMs = expiresMs;
   }
@@ -57,6 +122,15 @@ export class Leases {
   /** At most `limit` of them, and only those under `prefix`. */
   keysOf(lease: string, limit: number = Number.POSITIVE_INFINITY, prefix = ''): string[] {
     return this.#keysBetween(lease, { from: prefix, to: prefixEnd(prefix) }, limit);
+  }
+
+  /** At most `limit` of its keys under `prefix`, beginning at `from`, without the system's own. */
+  userKeysOf(lease: string, { prefix, from }: { prefix: string; from: string }, limit: number): string[] {
+    const to = prefixEnd(prefix);
+    if (limit <= 0 || (to !== null && compareText(from, to) >= 0)) return [];
+    // A lease has at most one system key, which records the key of its grant.
+    const keys = this.#keysBetween(lease, { from, to }, limit + 1);
+    return keys.filter((key) => !key.startsWith(systemPrefix)).slice(0, limit);
   }
 
   /** One of its keys that is under none of `prefixes`, or null. Keys under the prefixes are skipped, not read. */
@@ -75,11 +149,21 @@ export class Leases {
     const start = this.#keys.leaseKeysFrom(lease);
     const range = { from: start + from, to: to === null ? this.#keys.leaseKeysTo(lease) : start + to };
     const found: string[] = [];
-    for (const record of limit > 0 ? this.#store.scan(range) : []) {
-      const key = record.key.slice(start.length);
+    for (const stored of limit > 0 ? this.#store.scan(range) : []) {
+      const key = stored.key.slice(start.length);
       if (this.#owns(key) && found.push(key) >= limit) break;
     }
     return found;
+  }
+
+  /** At most `limit` names of clients' leases that begin with `prefix` and sort after `after`. */
+  names(prefix: string, after: string, limit: number): string[] {
+    const first = compareText(after, prefix) < 0 ? prefix : `${after}\0`;
+    const end = prefix + noteMark;
+    if (compareText(first, end) >= 0) return [];
+    const start = this.#keys.lease('').length;
+    const range = { from: this.#keys.lease(first), to: this.#keys.lease(end), limit };
+    return Array.from(this.#store.scan(range), ({ key }) => key.slice(start));
   }
 
   /** Those whose names begin with `mark`, which sorts behind all that names are made of otherwise. */

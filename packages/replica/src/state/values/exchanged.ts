@@ -88,8 +88,9 @@ function take(
   }
   values.losers.record(discarded, { key, value: state, region, own: false });
   if (current !== null && sameParts(current.value, state)) return;
-  const lease = sameRegister(current?.value ?? null, state) ? (current?.lease ?? null) : null;
-  values.put(key, { value: state, lease, given: null }, current);
+  const stays = current !== null && sameRegister(current.value, state);
+  const lease = stays ? current.lease : values.keptSession(current, state);
+  values.put(key, { value: state, lease, given: null, lockIndex: stays ? current.lockIndex : undefined }, current);
   if (!isTombstone(state)) return values.react(key, state);
   // What was taken away here before is in it, too.
   values.tombstones.addExchanged(key, state, {

@@ -24,6 +24,16 @@ export interface KeyRecord {
   readonly given: Stamp | null;
   /** Of a register that was written while history was on. */
   readonly revisions?: KeyRevisions | undefined;
+  /** See {@link Holding}. Absent means 0. */
+  readonly lockIndex?: number | undefined;
+}
+
+/** What a key has in this region only. */
+export interface Holding {
+  /** The attached lease. If it is a session, that session holds the key's lock. */
+  readonly lease: string | null;
+  /** How often a session has acquired the key since its last plain write. */
+  readonly lockIndex: number;
 }
 
 export interface KeyRevisions {
@@ -39,19 +49,22 @@ const stagedSlab = new Slab();
 const hasLease = 1;
 const hasGiven = 2;
 const hasRevisions = 4;
+const hasLockIndex = 8;
 
 export function encodeKeyRecord(record: KeyRecord, slab: Slab = stagedSlab): Uint8Array {
   const writer = new ByteWriter(152 + registerBytes(record) + (record.lease?.length ?? 0), slab);
-  const { revisions } = record;
+  const { revisions, lockIndex = 0 } = record;
   writer.u8(
     (record.lease === null ? 0 : hasLease) |
       (record.given === null ? 0 : hasGiven) |
-      (revisions === undefined ? 0 : hasRevisions),
+      (revisions === undefined ? 0 : hasRevisions) |
+      (lockIndex === 0 ? 0 : hasLockIndex),
   );
   if (record.lease !== null) writer.text(record.lease);
   if (record.given !== null) encodeStamp(writer, record.given);
   if (revisions !== undefined)
     writer.varint(revisions.modRevision).varint(revisions.createRevision).varint(revisions.changeCount);
+  if (lockIndex !== 0) writer.varint(lockIndex);
   encodeValue(writer, record.value);
   return writer.finish();
 }
@@ -71,11 +84,12 @@ export function decodeKeyRecord(bytes: Uint8Array): KeyRecord {
 export function viewKeyRecord(bytes: Uint8Array): KeyRecord {
   const reader = new ByteReader(bytes);
   const flags = reader.u8();
-  if (flags > (hasLease | hasGiven | hasRevisions)) throw new DecodeError(`flags of a key: ${flags}`);
+  if (flags > (hasLease | hasGiven | hasRevisions | hasLockIndex)) throw new DecodeError(`flags of a key: ${flags}`);
   const lease = (flags & hasLease) === 0 ? null : reader.text();
   const given = (flags & hasGiven) === 0 ? null : decodeStamp(reader);
   const revisions = (flags & hasRevisions) === 0 ? undefined : readRevisions(reader);
-  return { value: decodeValue(reader), lease, given, revisions };
+  const lockIndex = (flags & hasLockIndex) === 0 ? undefined : reader.varint();
+  return { value: decodeValue(reader), lease, given, revisions, lockIndex };
 }
 
 function readRevisions(reader: ByteReader): KeyRevisions {
@@ -92,6 +106,7 @@ export function bytesToDecode(record: Uint8Array): number {
   if ((flags & hasLease) !== 0) reader.text();
   if ((flags & hasGiven) !== 0) decodeStamp(reader);
   if ((flags & hasRevisions) !== 0) readRevisions(reader);
+  if ((flags & hasLockIndex) !== 0) reader.varint();
   // A value begins with its format, the number of its parts, and the type of the first: see `encodeValue`.
   const [, count, type] = [reader.u8(), reader.u8(), reader.u8()];
   return count === 1 && valueTypes[type] === 'register' ? 0 : record.length;

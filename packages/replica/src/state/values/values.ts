@@ -40,7 +40,7 @@ import { History } from '../history/history.ts';
 import { attachmentIn } from '../history/note.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
-import { keptGiven, renamedFrom, type KeyRecord } from './key-record.ts';
+import { keptGiven, renamedFrom, type Holding, type KeyRecord } from './key-record.ts';
 import { KeyRecords } from './key-records.ts';
 import { effectOf, finalStamp, lateEffect, leftHere } from './late-writes.ts';
 import type { Leases } from '../leases/leases.ts';
@@ -60,7 +60,8 @@ export type WriteResult =
 /** How an operation comes to be applied. */
 interface Circumstances {
   readonly current: KeyRecord | null;
-  readonly lease?: string | null;
+  /** A lease to attach, or the exact holding. Without either, the key keeps only a session. */
+  readonly lease?: string | Holding | null;
   /** The region that made it, and its place in that region's log. Default: this region, and the command at hand. */
   readonly region?: RegionId;
   readonly at?: Place;
@@ -173,7 +174,12 @@ export class Values {
    * A consistent write: its stamp is above every stamp of the partition, so above the committed one. `promised`: the one that it was told
    * to have, while nobody in this region could write the key. It is too late if another region did; and no limit holds any more.
    */
-  write(key: string, request: WriteRequest, lease: string | null, promised: Stamp | null = null): WriteResult {
+  write(
+    key: string,
+    request: WriteRequest,
+    lease: string | Holding | null,
+    promised: Stamp | null = null,
+  ): WriteResult {
     const { header } = this.#parts;
     const current = this.read(key);
     const isLate = promised !== null && current !== null && compareStamps(valueStamp(current.value), promised) >= 0;
@@ -363,6 +369,19 @@ export class Values {
     this.#changes.push({ key, stamp, typed: false, value: null, before: current.value });
   }
 
+  /** Detaches the key from its session, in a new revision. The value and its version stay, so other regions are not told. */
+  release(key: string, current: KeyRecord): void {
+    if (current.lease !== null) this.#parts.leases.detach(current.lease, key);
+    const revisions = this.history.touch(key, current, this.#parts.region);
+    this.records.put(key, { ...current, lease: null, revisions });
+  }
+
+  /** The session that a key keeps when a write without a lease, from any region, gives it `value`. */
+  keptSession(current: KeyRecord | null, value: Value): string | null {
+    if (current === null || current.lease === null) return null;
+    return valueType(value) === 'register' && this.#parts.leases.isSession(current.lease) ? current.lease : null;
+  }
+
   /**
    * A new log, as of an empty region: the one before was ended by others. Its name differs from that of an earlier one which
    * followed on the same, and is known to others after all nodes were put back to a backup.
@@ -391,11 +410,13 @@ export class Values {
       isRegister(op) && merged.state.parts.length === 1 ? merged.state : compactValue(merged.state, header.context);
     const isNewest = equalStamps(valueStamp(value), op.stamp);
     const stays = current !== null && sameRegister(current.value, value);
+    const exact = stays ? current : typeof lease === 'object' ? lease : null;
     this.put(
       key,
       {
         value,
-        lease: stays ? current.lease : lease,
+        lease: exact !== null ? exact.lease : typeof lease === 'string' ? lease : this.keptSession(current, value),
+        lockIndex: exact?.lockIndex,
         given: isNewest ? renamedFrom(op, given) : keptGiven(value, current),
       },
       current,
@@ -419,9 +440,9 @@ export class Values {
     header.clock = stampMax(header.clock, valueStamp(record.value));
     noteUse(record.value, header);
     this.digests.replace(key, previous?.value ?? null, record.value);
-    const { value, lease, given } = record;
+    const { value, lease, given, lockIndex } = record;
     const revisions = this.history.put(key, value, previous, region);
-    this.records.put(key, { value, lease, given, revisions });
+    this.records.put(key, { value, lease, given, revisions, lockIndex });
     this.#changes.push(changeTo(key, record.value, previous?.value ?? null));
   }
 

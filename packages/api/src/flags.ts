@@ -1,0 +1,4 @@
+/** True for the flags of a register as operations carry them: an unsigned 64-bit integer in decimal. */
+export function isFlags(text: string): boolean {
+  return /^(?:0|[1-9][0-9]{0,19})$/.test(text) && BigInt(text) < 1n << 64n;
+}

@@ -1,0 +1,66 @@
+import { assert } from '@skerry/base';
+import type { Stamp } from '@skerry/crdt';
+import type { Machine } from '../machine.ts';
+import type { Holding, KeyRecord } from '../values/key-record.ts';
+import { leaseMark } from './lease-mark.ts';
+
+/*
+ * How puts, locks and unlocks change the lease of a key. The `after` functions change nothing, so a program can evaluate all of its steps
+ * before it writes. Their `current` is null if the key does not exist.
+ */
+
+export type { Holding };
+
+type State = Pick<Machine, 'leases' | 'header'>;
+
+export function holdingOf({ lease, lockIndex = 0 }: Pick<KeyRecord, 'lease' | 'lockIndex'>): Holding {
+  return { lease, lockIndex };
+}
+
+/** The session that holds the key; null if the key has no lease, or one that is not a session. */
+export function holderOf({ leases }: Pick<State, 'leases'>, current: Pick<Holding, 'lease'> | null): string | null {
+  const lease = current?.lease ?? null;
+  return lease !== null && leases.isSession(lease) ? lease : null;
+}
+
+/** A put without a lease keeps a session and detaches any other lease. As in Consul, every put resets the lock index. */
+export function afterPut(state: State, current: Holding | null, lease: string | null): Holding | 'noLease' {
+  if (lease === null) return { lease: holderOf(state, current), lockIndex: 0 };
+  return state.leases.findLive(lease) === null ? 'noLease' : { lease, lockIndex: 0 };
+}
+
+/** The checks are in Consul's order, which decides the reason that a client sees. */
+export function afterLock(
+  state: State,
+  { key, session }: { readonly key: string; readonly session: string },
+  current: Holding | null,
+): Holding | 'lockDelay' | 'noSession' | 'heldByOther' {
+  const { leases, header } = state;
+  if (leases.lockDelays.isDelayed(key, header.clusterMs)) return 'lockDelay';
+  if ((leases.findLive(session)?.keyless?.session ?? null) === null) return 'noSession';
+  const holder = holderOf(state, current);
+  const lockIndex = current?.lockIndex ?? 0;
+  if (holder === null) return { lease: session, lockIndex: lockIndex + 1 };
+  return holder === session ? { lease: session, lockIndex } : 'heldByOther';
+}
+
+/** An unlock starts no lock delay. */
+export function afterUnlock(current: Holding | null, session: string): Holding | 'notHolder' {
+  return current?.lease === session ? { lease: null, lockIndex: current.lockIndex } : 'notHolder';
+}
+
+/**
+ * Writes a register with exactly this holding. The caller has checked the key's type and the value's size. A key that its lease will
+ * delete gets the mark by which other regions delete it if this region is evicted.
+ */
+export function putRegister(
+  { leases, values, header }: Pick<Machine, 'leases' | 'values' | 'header'>,
+  key: string,
+  { value, flags, lease, lockIndex }: Holding & { readonly value: Uint8Array; readonly flags: bigint },
+): Stamp {
+  const isMarked = lease !== null && !leases.releases(lease);
+  const stamp = isMarked ? { ...values.nextStamp(), replica: leaseMark(header.origin, { key: null }) } : null;
+  const end = values.write(key, { type: 'register', value, flags }, { lease, lockIndex }, stamp);
+  assert('stamp' in end, 'a checked write of a register cannot fail', { key });
+  return end.stamp;
+}

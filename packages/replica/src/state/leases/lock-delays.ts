@@ -1,0 +1,57 @@
+import { hex, type StateKeys } from '../../store/keys.ts';
+import type { StagedStore } from '../../store/staged-store.ts';
+import { decoded, encoded, wide } from '../record.ts';
+
+const timeDigits = 12;
+
+/**
+ * Keys that cannot be locked for a while, because a session ended while it held them. The delay gives a holder that is still running
+ * time to notice. Times are cluster times, so a period without a leader does not count.
+ */
+export class LockDelays {
+  readonly #store: StagedStore;
+  readonly #byKey: string;
+  readonly #byTime: string;
+
+  constructor(keys: StateKeys, store: StagedStore) {
+    this.#store = store;
+    this.#byKey = keys.range('L').from;
+    this.#byTime = keys.range('M').from;
+  }
+
+  isDelayed(key: string, clusterMs: number): boolean {
+    return clusterMs < (this.#untilMs(key) ?? 0);
+  }
+
+  set(key: string, untilMs: number): void {
+    const oldMs = this.#untilMs(key);
+    if (oldMs !== null) this.#store.deferDelete(this.#timeName(oldMs, key));
+    this.#store.defer(this.#byKey + key, encoded(wide, untilMs));
+    this.#store.defer(this.#timeName(untilMs, key), new Uint8Array(0));
+  }
+
+  isAnyOver(clusterMs: number): boolean {
+    return this.#over(clusterMs, 1).length > 0;
+  }
+
+  /** Deletes at most `limit` delays that are over. */
+  collect(clusterMs: number, limit: number): void {
+    for (const name of this.#over(clusterMs, limit)) {
+      this.#store.deferDelete(name);
+      this.#store.deferDelete(this.#byKey + name.slice(this.#byTime.length + timeDigits + 1));
+    }
+  }
+
+  #over(clusterMs: number, limit: number): string[] {
+    const range = { from: this.#byTime, to: this.#timeName(clusterMs + 1, ''), limit };
+    return Array.from(this.#store.scan(range), ({ key }) => key);
+  }
+
+  #untilMs(key: string): number | null {
+    return decoded(wide, this.#store.get(this.#byKey + key));
+  }
+
+  #timeName(untilMs: number, key: string): string {
+    return `${this.#byTime}${hex(untilMs, timeDigits)}/${key}`;
+  }
+}

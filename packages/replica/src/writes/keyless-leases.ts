@@ -1,0 +1,30 @@
+import { noKey, type ClientRequest } from '@skerry/api';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../turn/validate.ts';
+
+/** Why this region cannot serve an operation on leases that names no key. Null if it can, and for every other operation. */
+export function refusalOfKeyless(operation: ClientRequest['operation'], turn: Turn): Refusal | null {
+  if (!isKeyless(operation)) return null;
+  const { count } = turn.slices;
+  if (count > 1)
+    return {
+      code: 'BAD_REQUEST',
+      detail: `a lease operation without a key requires a region with one partition, and this region has ${count}`,
+    };
+  if (turn.mayUseHistory) return null;
+  return { code: 'UPGRADE_FIRST', detail: 'a lease operation without a key requires version 0.3 on every node' };
+}
+
+function isKeyless(operation: ClientRequest['operation']): boolean {
+  switch (operation.kind) {
+    case 'leases':
+      return true;
+    case 'leaseGrant':
+    case 'leaseKeepAlive':
+    case 'leaseRevoke':
+    case 'renewLeases':
+      return operation.key === noKey;
+    default:
+      return false;
+  }
+}
