@@ -12,6 +12,7 @@ import type { Flow } from '../turn/pace.ts';
 const scanCountMax = 20_000;
 const scanBytesMax = 512 * 1_024;
 const keyCountMax = 2_000;
+const purgeCountMax = 128;
 
 type ValuesAsk = Extract<LinkMessage, { kind: 'valuesAsk' }>;
 
@@ -42,7 +43,10 @@ export class ExchangeAnswers {
     this.#told.delete(region);
   }
 
-  answer(from: RegionId, message: Extract<LinkMessage, { kind: 'digestsAsk' | 'keysAsk' | 'valuesAsk' }>): void {
+  answer(
+    from: RegionId,
+    message: Extract<LinkMessage, { kind: 'digestsAsk' | 'purgesAsk' | 'keysAsk' | 'valuesAsk' }>,
+  ): void {
     const { state } = this.#partition;
     const { exchange } = message;
     if (state.regions.isSilent()) return;
@@ -58,6 +62,10 @@ export class ExchangeAnswers {
           collected: state.header.collected,
         });
         return;
+      }
+      case 'purgesAsk': {
+        const purges = state.values.history.purges.after(message.after).slice(0, purgeCountMax);
+        return this.#send(from, { kind: 'purges', exchange, after: message.after, purges });
       }
       case 'keysAsk': {
         const page = readKeys(this.#partition, message.after, new Set(message.buckets));

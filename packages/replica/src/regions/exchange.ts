@@ -31,6 +31,8 @@ interface Running {
   digests: Digests | null;
   /** Those that differ; null: not compared yet. */
   buckets: readonly number[] | null;
+  /** The other region's purges were taken up to this key; null: all of them, or none are needed. */
+  purgesAfter: string | null;
   /** Keys were compared up to here. */
   after: string;
   /** null: this was the last page. */
@@ -50,6 +52,8 @@ interface Running {
 interface ExchangeParts {
   readonly send: (to: RegionId, message: LinkMessage) => void;
   readonly logReceiver: LogReceiver;
+  /** True if the region understands `purgesAsk`. */
+  readonly hasPurges: (region: RegionId) => boolean;
   readonly onAdopted: () => void;
 }
 
@@ -65,13 +69,15 @@ interface ExchangeParts {
 export class Exchange {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
+  readonly #hasPurges: (region: RegionId) => boolean;
   readonly #onAdopted: () => void;
   readonly #logReceiver: LogReceiver;
   #running: Running | null = null;
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, { send, logReceiver, onAdopted }: ExchangeParts) {
+  constructor(partition: PartitionCore, { send, logReceiver, hasPurges, onAdopted }: ExchangeParts) {
+    this.#hasPurges = hasPurges;
     this.#logReceiver = logReceiver;
     this.#partition = partition;
     this.#send = send;
@@ -97,6 +103,7 @@ export class Exchange {
       isJoin: goesByNames(state.header),
       digests: null,
       buckets: null,
+      purgesAfter: null,
       after: '',
       next: '',
       wanted: [],
@@ -119,9 +126,10 @@ export class Exchange {
     if (this.#running?.with === region) this.clear();
   }
 
-  receive(from: RegionId, message: Extract<LinkMessage, { kind: 'digests' | 'keys' | 'values' }>): void {
+  receive(from: RegionId, message: Extract<LinkMessage, { kind: 'digests' | 'purges' | 'keys' | 'values' }>): void {
     const running = this.#running;
     if (running === null || running.with !== from || running.number !== message.exchange) return;
+    if (message.kind === 'purges') return this.#onPurges(running, message);
     if (running.digests !== null && !isAtLeast(message.positions, running.digests.positions)) {
       // That state was put back meanwhile: what it was known to hold is not in what it tells now.
       return this.clear();
@@ -158,6 +166,8 @@ export class Exchange {
     running.askedMs = this.#partition.turn.now.monoMs;
     const { number: exchange } = running;
     if (running.digests === null) this.#send(running.with, { kind: 'digestsAsk', exchange });
+    else if (running.purgesAfter !== null)
+      this.#send(running.with, { kind: 'purgesAsk', exchange, after: running.purgesAfter });
     else if (running.wanted.length > 0) this.#send(running.with, { kind: 'valuesAsk', exchange, keys: running.wanted });
     else this.#send(running.with, { kind: 'keysAsk', exchange, after: running.after, buckets: running.buckets ?? [] });
   }
@@ -185,8 +195,20 @@ export class Exchange {
     const { state, currentTerm } = this.#partition;
     if (running.isJoin && (!this.#logReceiver.isAtRest || state.header.term !== currentTerm)) return;
     running.buckets = state.values.digests.differing(sums);
-    if (running.buckets === null) this.clear();
-    else this.#goOn(running);
+    if (running.buckets === null) return this.clear();
+    // The purges come after the digests, so they include those of every log entry that the exchange skips.
+    if (state.header.history.isEnabled && this.#hasPurges(running.with)) running.purgesAfter = '';
+    this.#goOn(running);
+  }
+
+  #onPurges(running: Running, { after, purges }: Extract<LinkMessage, { kind: 'purges' }>): void {
+    const last = purges.at(-1)?.key ?? null;
+    if (after !== running.purgesAfter || (last !== null && compareText(last, after) <= 0)) return;
+    running.purgesAfter = last;
+    const missing = purges.filter((purge) => !this.#partition.state.values.history.purges.covers(purge));
+    if (missing.length > 0) running.queued.push(commandBytes({ kind: 'adoptPurges', purges: missing }));
+    this.#moved(running);
+    this.#drain(running);
   }
 
   #onKeys(running: Running, { after, keys, next, positions }: Extract<LinkMessage, { kind: 'keys' }>): void {
@@ -258,7 +280,7 @@ export class Exchange {
   }
 
   #goOn(running: Running): void {
-    if (running.wanted.length > 0) return this.#ask();
+    if (running.purgesAfter !== null || running.wanted.length > 0) return this.#ask();
     if (running.next !== null) {
       running.after = running.next;
       return this.#ask();

@@ -63,6 +63,8 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
     takenAway,
     collected: stamp(6),
   },
+  purgesAsk: { kind: 'purgesAsk', exchange, after: 'k' },
+  purges: { kind: 'purges', exchange, after: 'k', purges: [{ key: 'l', below: stamp(6) }] },
   keysAsk: { kind: 'keysAsk', exchange, after: 'k', buckets: [0, 4_095] },
   keys: { kind: 'keys', exchange, positions, after: 'k', keys: [{ key: 'l', digest: { high: 3, low: 4 } }], next: 'm' },
   valuesAsk: { kind: 'valuesAsk', exchange, keys: ['k', 'l'] },

@@ -11,6 +11,7 @@ import {
 } from '@skerry/base';
 import { stampZero, type CausalContext, type Digest, type Stamp } from '@skerry/crdt';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
+import { purgedKeysLayout, type PurgedKey } from '../state/history/purges.ts';
 import { stageLayout } from '../state/legacy/records.ts';
 import {
   bool,
@@ -118,6 +119,14 @@ export type LinkMessage =
       readonly takenAway: TakenAway;
       /** No tombstone above this stamp was dropped there. */
       readonly collected: Stamp;
+    }
+  /** Only for regions that announce `revisionsFeature`. An empty page of purges is the last. */
+  | { readonly kind: 'purgesAsk'; readonly exchange: number; readonly after: string }
+  | {
+      readonly kind: 'purges';
+      readonly exchange: number;
+      readonly after: string;
+      readonly purges: readonly PurgedKey[];
     }
   /** Keys above `after` in these buckets, and all that are tombstones. */
   | { readonly kind: 'keysAsk'; readonly exchange: number; readonly after: string; readonly buckets: readonly number[] }
@@ -229,6 +238,8 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   ended: [15, { origin: replica }],
   clockAsk: [24, { asker: replica, sentMs: count }],
   clock: [25, { asker: replica, sentMs: count, wallMs: wide }],
+  purgesAsk: [30, { exchange, after: text }],
+  purges: [31, { exchange, after: text, purges: purgedKeysLayout }],
   voters: [voterCodes.first, { record: voterRecordLayout }],
   positionsAsk: [17, { ...ofRound, after: logPositions }],
   positions: [voterCodes.last, { ...ofRound, counts: bool, positions: logPositions }],

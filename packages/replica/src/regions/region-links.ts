@@ -11,7 +11,7 @@ import { Agreements } from './agreements.ts';
 import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
 import { Exchange } from './exchange.ts';
-import { featuresLog } from '../state/features.ts';
+import { featuresLog, revisionsFeature } from '../state/features.ts';
 import { Heard } from './heard.ts';
 import { LogReceiver } from './log-receiver.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
@@ -64,6 +64,7 @@ export class RegionLinks {
     this.exchange = new Exchange(partition, {
       send,
       logReceiver: this.logReceiver,
+      hasPurges: (region) => this.agreements.regionHas(region, revisionsFeature),
       onAdopted: () => this.#differing.clear(),
     });
     this.#answers = new ExchangeAnswers(partition, send);
@@ -155,6 +156,7 @@ export class RegionLinks {
       case 'digestsAsk':
         if (!this.#returns.isFallen(from)) this.#answers.answer(from, message);
         return;
+      case 'purgesAsk':
       case 'keysAsk':
       case 'valuesAsk':
         return this.#answers.answer(from, message);
@@ -164,6 +166,7 @@ export class RegionLinks {
         // The node routes these to `VotingRegions`.
         return;
       case 'digests':
+      case 'purges':
       case 'keys':
       case 'values':
         return this.exchange.receive(from, message);

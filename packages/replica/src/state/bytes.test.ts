@@ -254,6 +254,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   ],
   historySwitch: [{ kind: 'historySwitch', generation: 2, isEnabled: true, bytesMax: 300 }],
   historyUpkeep: [{ kind: 'historyUpkeep', ageMs: 1_000, bytesMax: 300 }],
+  adoptPurges: [{ kind: 'adoptPurges', purges: [{ key: 'k', below: stamp(3) }] }],
   historyRestored: [{ kind: 'historyRestored', origin: replicaId(21) }],
 };
 

@@ -86,6 +86,28 @@ it('a purge that overtakes the write which replaces the secret still erases it',
   }
 });
 
+it.each([
+  ['fell behind the region log', false],
+  ['was evicted', true],
+])('a region that %s erases what was purged meanwhile', (_, isEvicted) => {
+  const { world, at, converge } = started({ nodes: [1, 1], limits: { regionLogBytesMax: 256 } });
+  // More keys than one page of purges holds.
+  const keys = Array.from({ length: 130 }, (_, i) => `k${i}`);
+  for (const key of keys) at('r2')(set(key, 'secret'));
+  converge();
+  world.cut('r1', 'r2');
+  if (isEvicted) at('r1')({ kind: 'evictRegion', region: regionId('r2') });
+  for (const key of keys) for (const write of [set(key, 'public'), { kind: 'purge', key } as const]) at('r1')(write);
+  for (let i = 0; i < 30; i++) at('r1')(set('other', `${i}`));
+  world.run(3_000);
+  expect(isInStoredHistory(world.world('r1'), 'n1', 'secret')).toBe(false);
+  world.heal();
+  converge();
+  world.run(3_000);
+  for (const key of keys) expect(changesOf(at('r2'), key).map(textOf)).toEqual(['public', null]);
+  expect(isInStoredHistory(world.world('r2'), 'n1', 'secret')).toBe(false);
+});
+
 it('a state exchange is recorded with the origin of each value', () => {
   const { world, at, converge } = started({ nodes: [1, 1], limits: { regionLogBytesMax: 256 } });
   at('r1')(set('k', 'first'));

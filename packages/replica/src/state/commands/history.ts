@@ -3,6 +3,7 @@ import type { ReplicaId } from '@skerry/base';
 import { commandId, type CommandId } from '../command-id.ts';
 import { noteFeature, revisionsFeature } from '../features.ts';
 import { restoreGap } from '../history/facts.ts';
+import { purgedKeysLayout, type PurgedKey } from '../history/purges.ts';
 import { scrub } from '../history/scrub.ts';
 import { trim } from '../history/trimming.ts';
 import { valueAt, type Changes, type Writes } from '../machine.ts';
@@ -25,6 +26,8 @@ export type HistoryCommand =
     }
   /** One step of trimming, and one of scrubbing. */
   | { readonly kind: 'historyUpkeep'; readonly ageMs: number; readonly bytesMax: number }
+  /** The purges of another region, from a state exchange. */
+  | { readonly kind: 'adoptPurges'; readonly purges: readonly PurgedKey[] }
   /** The state, whose region log is `origin`, comes from a backup. */
   | { readonly kind: 'historyRestored'; readonly origin: ReplicaId };
 
@@ -83,6 +86,14 @@ export const history: Changes<HistoryCommand> = {
       own.facts.bytesMax = bytesMax;
       scrub(machine);
       trim(own.facts, own.log, { horizonMs: machine.header.clusterMs - ageMs });
+    },
+  },
+  adoptPurges: {
+    code: 89,
+    fields: { purges: purgedKeysLayout },
+    apply({ values: { history: own }, owns }, command) {
+      for (const purge of command.purges)
+        if (owns(purge.key) && !own.purges.covers(purge)) own.purge(purge.key, purge.below);
     },
   },
   historyRestored: {

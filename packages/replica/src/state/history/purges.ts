@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import { compareStamps, stampMax, type Stamp } from '@skerry/crdt';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded, record, stamp } from '../record.ts';
+import { count, decoded, encoded, list, record, stamp, text, type Field } from '../record.ts';
 import type { Version } from './chunk.ts';
 import { requestScrub } from './facts.ts';
 
@@ -14,12 +14,20 @@ interface Purge {
 
 const layout = record<Purge>({ below: stamp, scrub: count });
 
+/** A purge as regions exchange it. */
+export interface PurgedKey {
+  readonly key: string;
+  readonly below: Stamp;
+}
+
+export const purgedKeysLayout: Field<readonly PurgedKey[]> = list(record<PurgedKey>({ key: text, below: stamp }));
+
 /** The most purges that are kept after their scrub. */
-const lingeringMax = 1_024;
+const keptMax = 4_096;
 
 /**
- * The purges that are not finished. A purge hides its values immediately, and a scrub then erases them. It can overtake the write that
- * replaces a purged value, if that write comes from a third region, so it stays until the key has reached its timestamp.
+ * A purge hides its values immediately, and a scrub then erases them. The latest purges are kept after that, for two reasons: a purge can
+ * overtake the write that replaces a purged value, and a region that catches up through anti-entropy skips the log entry of the purge.
  */
 export class Purges {
   readonly #parts: MachineParts;
@@ -48,17 +56,29 @@ export class Purges {
     return compareStamps(version.stamp, purge.below) < 0 ? { ...version, value: null } : version;
   }
 
-  /** A scrub has ended. `stampOf` returns a timestamp that the key is known to have reached. */
-  dropFinished(stampOf: (key: string) => Stamp): void {
+  /** True if the key's values below `below` are purged already. */
+  covers({ key, below }: PurgedKey): boolean {
+    const known = this.#byKey.get(key);
+    return known !== undefined && compareStamps(known.below, below) >= 0;
+  }
+
+  /** The purges of the keys above `after`, in key order. */
+  after(after: string): PurgedKey[] {
+    const all = Array.from(this.#byKey, ([key, { below }]) => ({ key, below }));
+    return all.filter(({ key }) => compareText(key, after) > 0).sort((a, b) => compareText(a.key, b.key));
+  }
+
+  /** A scrub has ended. */
+  dropOldest(): void {
     const { header, owns } = this.#parts;
-    const lingering: { key: string; below: Stamp }[] = [];
+    const finished: PurgedKey[] = [];
     for (const [key, { below, scrub }] of this.#byKey) {
       if (scrub > header.history.scrubsDone) continue;
-      if (owns(key) && compareStamps(stampOf(key), below) < 0) lingering.push({ key, below });
+      if (owns(key)) finished.push({ key, below });
       else this.#drop(key);
     }
-    lingering.sort((a, b) => compareStamps(b.below, a.below) || compareText(a.key, b.key));
-    for (const { key } of lingering.slice(lingeringMax)) this.#drop(key);
+    finished.sort((a, b) => compareStamps(b.below, a.below) || compareText(a.key, b.key));
+    for (const { key } of finished.slice(keptMax)) this.#drop(key);
   }
 
   #drop(key: string): void {

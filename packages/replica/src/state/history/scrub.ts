@@ -1,4 +1,3 @@
-import { valueStamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import { firstRevisionOf, nameFrom } from './change-log.ts';
 import { ChunkWriter, decodeChunk, type Chunk } from './chunk.ts';
@@ -20,11 +19,7 @@ export function scrub(machine: Machine): void {
   facts.scrubbedTo = step.at(-1)?.name ?? '';
   if (step.length > 0) return;
   facts.scrubsDone++;
-  const { collected } = machine.header;
-  purges.dropFinished((key) => {
-    const record = machine.values.read(key);
-    return record === null ? collected : valueStamp(record.value);
-  });
+  purges.dropOldest();
 }
 
 function scrubChunk(
