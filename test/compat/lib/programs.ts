@@ -13,6 +13,8 @@ export interface ProgramOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Standard input. Without it, the input stays open. */
   readonly input?: string;
+  /** Called when the program is killed, to end children that have left its process group. */
+  readonly onKill?: () => void;
 }
 
 export interface ProgramResult {
@@ -23,9 +25,19 @@ export interface ProgramResult {
 }
 
 const running = new Set<Program>();
-process.on('exit', () => {
+
+function killAll(): void {
   for (const program of running) void program.kill();
-});
+}
+
+// The programs have their own process groups, so the signal that interrupts a test run does not reach them.
+process.on('exit', killAll);
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.once(signal, () => {
+    killAll();
+    process.kill(process.pid, signal);
+  });
+}
 
 /** A process in its own process group. It inherits only `PATH`, so no proxy, token or address of the user reaches it. */
 export class Program {
@@ -34,10 +46,12 @@ export class Program {
   stdout = '';
   stderr = '';
   readonly #child: ChildProcess;
+  readonly #onKill: (() => void) | undefined;
 
-  constructor(command: readonly string[], { cwd, env, input }: ProgramOptions = {}) {
+  constructor(command: readonly string[], { cwd, env, input, onKill }: ProgramOptions = {}) {
     const [file = '', ...args] = command;
     this.command = command;
+    this.#onKill = onKill;
     this.#child = spawn(file, args, {
       cwd,
       detached: true,
@@ -97,11 +111,9 @@ export class Program {
 
   /** Kills the program and its children. */
   async kill(): Promise<void> {
-    const { pid } = this.#child;
-    try {
-      if (this.isRunning && pid !== undefined) process.kill(-pid, 'SIGKILL');
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    if (this.isRunning && this.#child.pid !== undefined) {
+      signalIfAlive(-this.#child.pid, 'SIGKILL');
+      this.#onKill?.();
     }
     await this.ended;
   }
@@ -117,4 +129,13 @@ export async function outputOf(program: Program): Promise<string> {
   const { code, stdout } = await program.ended;
   if (code !== 0) throw new Error(`the program exited with ${code}\n${program.describe()}`);
   return stdout;
+}
+
+/** Signals a process, or a process group if `pid` is negative. */
+export function signalIfAlive(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
 }
