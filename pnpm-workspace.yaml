@@ -16,6 +16,7 @@ catalog:
   '@zag-js/tree-view': ~1.44.0
   axe-core: ^4.14.1
   commander: ^14.0.3
+  consul: 2.0.1
   diff: ^9.0.0
   etcd3: 1.1.2
   fast-check: ^4.10.2
