@@ -43,6 +43,14 @@ export const compatPrograms = [
     module: etcdModule,
     package: './cmd/linearizability',
   },
+  {
+    name: 'etcd-linearizability-test',
+    version: '3.7.4',
+    source: 'Go',
+    module: etcdModule,
+    package: './cmd/linearizability',
+    isGoTest: true,
+  },
   { name: 'etcd-load', version: '3.7.4', source: 'Go', module: 'test/bench/go-generator', package: '.' },
   {
     name: 'kubernetes-storage',

@@ -119,3 +119,11 @@ compatTest({ ...row, scenario: 'fails that check with serializable reads' }, 'sk
 
   expect(violations).toEqual([expect.stringContaining('the history is not linearizable')]);
 });
+
+compatTest(
+  { ...row, scenario: 'fails that check with planted faults', needs: ['etcd-linearizability-test'] },
+  'both',
+  async (sandbox) => {
+    expect(await sandbox.run([programPath('etcd-linearizability-test')])).toBe('PASS\n');
+  },
+);
