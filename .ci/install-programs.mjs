@@ -1,5 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buildCompatGoPrograms, installCondaPrograms, installPythonPrograms } from '../infra/lib/compat-install.mjs';
+import { quickCompatPrograms } from '../infra/lib/compat-programs.mjs';
 import { cacheDirectory, CommandError, run } from '../infra/lib/process.mjs';
 import { extendPath, localPrefixes, missingPrograms, systemPrograms } from '../infra/lib/system-programs.mjs';
 
@@ -23,15 +25,18 @@ export async function installPrograms() {
     await mustRun('python3', ['-m', 'venv', localPrefixes.PyPI]);
     await mustRun(join(localPrefixes.PyPI, 'bin', 'pip'), ['install', '--quiet', '--no-compile', ...python]);
   }
+  await installCondaPrograms(quickCompatPrograms);
+  await installPythonPrograms(quickCompatPrograms);
 }
 
-/** Builds the pinned Go programs. It takes about a minute of CPU time, so it uses only the time that other work leaves idle. */
+/** Builds the pinned Go programs. It takes a few minutes of CPU time, so it uses only the time that other work leaves idle. */
 export async function buildGoPrograms() {
   // Omitting debug information, and optimizations of the program's own code, shortens the build.
   const flags = ['-gcflags=all=-dwarf=false', '-gcflags=github.com/nats-io/...=-N -l -dwarf=false', '-ldflags=-s -w'];
   const go = ['nice', '-n', '19', 'go', 'install', ...flags];
   for (const program of systemPrograms.filter(({ source }) => source === 'Go'))
     await mustRun('env', [`GOBIN=${localPrefixes.Go}`, 'CGO_ENABLED=0', ...go, program.package]);
+  await buildCompatGoPrograms(quickCompatPrograms);
 }
 
 /** Installs the newest Node.js into `.cache/node`, which is not on PATH. The lower bound rules out an outdated mirror. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { installAndBuild } from './build.mjs';
+import { compat } from './compat.mjs';
 import { install } from './install.mjs';
 import { pack } from './pack.mjs';
 import { CommandError, printError, root, run, runTool } from './process.mjs';
@@ -17,6 +18,7 @@ const commands = {
   test: fastTier,
   check: checkTier,
   'test:system': systemTier,
+  compat,
   soak: testProgram('soak'),
   faults: testProgram('faults'),
   planted: testProgram('planted', 'dist/main.js'),

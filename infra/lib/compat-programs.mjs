@@ -10,7 +10,6 @@ import { cacheDirectory } from './process.mjs';
  * @property {'conda-forge' | 'Go' | 'PyPI'} source
  * @property {string} package
  * @property {string} [module] The directory of the Go module that pins the package. Without it, `go install` fetches the version.
- * @property {boolean} [isGoTest] The program is the test binary of the package.
  * @property {boolean} [isLibrary] The package is a Python library, which has no executable.
  * @property {boolean} [isQuick] The system tier needs it, so CI installs it.
  */
@@ -71,6 +70,8 @@ export const compatPrograms = [
   { name: 'etcd3gw', version: '2.7.0', source: 'PyPI', package: 'etcd3gw', isLibrary: true, isQuick: true },
   { name: 'aetcd', version: '1.0.0', source: 'PyPI', package: 'aetcd', isLibrary: true, isQuick: true },
 ];
+
+export const quickCompatPrograms = compatPrograms.filter(({ isQuick }) => isQuick);
 
 const compatDirectory = join(cacheDirectory, 'compat');
 

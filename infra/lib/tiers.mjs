@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { installAndBuild } from './build.mjs';
+import { isInstalled, quickCompatPrograms } from './compat-programs.mjs';
 import { addCounts, countsOfReport, summaryLine } from './counts.mjs';
 import { printError, run, runTool } from './process.mjs';
 import { extendPath, missingPrograms } from './system-programs.mjs';
@@ -32,11 +33,18 @@ export async function systemTier(args) {
   extendPath();
   const isRequired = args.includes('--require-programs');
   const vitestArgs = args.filter((arg) => arg !== '--require-programs');
-  const missing = missingPrograms();
+  const missing = [
+    ...missingPrograms().map(
+      ({ name, source, package: from, tests }) =>
+        `${name} is missing (${source} package ${from}), so the tests of ${tests} are skipped.`,
+    ),
+    ...quickCompatPrograms
+      .filter((program) => !isInstalled(program))
+      .map(({ name }) => `${name} is missing (npm run compat installs it), so its tests in test/compat are skipped.`),
+  ];
   /** @returns {Promise<Counts>} */
   const reportMissing = async () => {
-    for (const { name, source, package: from, tests } of missing)
-      console.log(`${name} is missing (${source} package ${from}), so the tests of ${tests} are skipped.`);
+    for (const message of missing) console.log(message);
     return { passed: 0, failed: isRequired ? missing.length : 0, skipped: 0 };
   };
   // The list comes first so that the user can stop and install, and last so that it is not lost in the output.
@@ -51,7 +59,7 @@ export async function systemTier(args) {
  * Builds, runs every step even if an earlier one failed, and prints the summary line. Resolves to the exit code.
  * @param {readonly Step[]} steps
  */
-async function runSteps(steps) {
+export async function runSteps(steps) {
   let total = { passed: 0, failed: 0, skipped: 0 };
   const failures = [];
   try {
@@ -86,17 +94,27 @@ async function asOneTest(exitCode) {
  * @param {readonly string[]} args
  */
 async function vitest(projects, args) {
+  return (await vitestReport(['--project', projects, ...args])).counts;
+}
+
+/**
+ * Runs vitest, and resolves to its JSON report and the counts in it.
+ * @param {readonly string[]} args
+ * @param {{ env?: Record<string, string>, quiet?: boolean }} [options]
+ */
+export async function vitestReport(args, { env = {}, quiet = false } = {}) {
   // The tests get this as their temporary directory, so a run that passes leaves no file behind.
   const directory = mkdtempSync(join(tmpdir(), 'skerry-test-'));
-  const report = join(directory, 'report.json');
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
-  const code = await runTool('vitest/vitest.mjs', ['run', '--project', projects, ...reporters, ...args], {
-    env: { TMPDIR: directory },
+  const reportFile = join(directory, 'report.json');
+  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`];
+  const code = await runTool('vitest/vitest.mjs', ['run', ...reporters, ...args], {
+    env: { ...env, TMPDIR: directory },
+    quiet,
   });
-  const counts = countsOfReport(readReport(report), code);
+  const report = readReport(reportFile);
   if (code === 0) rmSync(directory, { recursive: true, force: true });
   else console.log(`The report and the temporary files of the failed run are in ${directory}`);
-  return counts;
+  return { counts: countsOfReport(report, code), report };
 }
 
 /** @param {string} file */

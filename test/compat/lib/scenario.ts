@@ -2,20 +2,18 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test, type TestContext } from 'vitest';
+import { expect, test, type TestContext } from 'vitest';
 import { compatProgram, isInstalled } from '../../../infra/lib/compat-programs.mjs';
+import type { CompatMeta } from '../../../infra/lib/compat-table.mjs';
 import { outputOf, Program, type ProgramOptions } from './programs.ts';
 import { startConsul, startEtcd, type Protocol } from './servers.ts';
 import { Skerry, type SkerryOptions } from './skerry.ts';
 
 declare module 'vitest' {
   interface TaskMeta {
-    compat?: { client: string; version: string; scenario: string; server: ServerKind; detail?: string };
+    compat?: CompatMeta;
   }
 }
-
-/** The column of a test's result. A test that compares the two servers fills both. */
-export type ServerKind = 'real' | 'skerry' | 'both';
 
 export interface Row {
   readonly client: string;
@@ -73,16 +71,21 @@ export class Sandbox {
 }
 
 /** Declares one test, which starts its own servers. */
-export function compatTest(row: Row, server: ServerKind, body: (sandbox: Sandbox) => Promise<void>): void {
+export function compatTest(row: Row, server: CompatMeta['server'], body: (sandbox: Sandbox) => Promise<void>): void {
   const { client, scenario, needs, timeoutMs } = row;
   const programs = needs.map(compatProgram);
+  const slow = programs.find(({ isQuick }) => isQuick !== true);
+  if (slow !== undefined && expect.getState().testPath?.endsWith('.system.test.ts') === true)
+    throw new Error(
+      `CI would skip this test, because it does not install ${slow.name}; set isQuick, or use a *.compat.test.ts file`,
+    );
   const missing = programs.filter((program) => !isInstalled(program)).map(({ name }) => name);
   const version = row.version ?? programs[0]?.version ?? '';
   const suffix = { real: ' on the real server', skerry: ' on Skerry', both: '' }[server];
   const reason = missing.length === 0 ? '' : ` (skipped without ${missing.join(', ')})`;
   const options = {
     skip: missing.length > 0,
-    meta: { compat: { client, version, scenario, server } },
+    meta: { compat: { client, version, scenario, server, needs } },
     ...(timeoutMs === undefined ? {} : { timeout: timeoutMs }),
   };
   test(`${client} ${scenario}${suffix}${reason}`, options, (context) => body(new Sandbox(context)));
