@@ -277,6 +277,21 @@ importers:
         specifier: 'catalog:'
         version: 8.3.8(@types/node@20.19.43)(yaml@2.9.1)
 
+  packages/consul:
+    dependencies:
+      '@skerry/api':
+        specifier: workspace:*
+        version: link:../api
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../base
+      '@skerry/sockets':
+        specifier: workspace:*
+        version: link:../sockets
+      lossless-json:
+        specifier: 'catalog:'
+        version: 4.3.3
+
   packages/crdt:
     dependencies:
       '@automerge/automerge':
@@ -388,6 +403,9 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../base
+      '@skerry/consul':
+        specifier: workspace:*
+        version: link:../consul
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt

@@ -22,6 +22,8 @@ export interface FrontEndHost {
   unavailable(): string | null;
   /** This node's view of the region's Raft group. Too slow to call for every request. */
   raft(): FrontEndRaft;
+  /** Whether the node knows of a leader, and how long ago it last heard from one. The time is undefined if it never has. */
+  leaderContact(): { readonly hasLeader: boolean; readonly stalenessMs: number | undefined };
   members(): readonly FrontEndMember[];
   /** The names of all regions that are not evicted, this one first. */
   regions(): readonly string[];
@@ -34,6 +36,8 @@ export interface FrontEndHost {
 export interface FrontEndLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
+  /** The largest page of a listing. */
+  readonly listLimitMax: number;
   readonly connectionsMax: number;
   /** The largest request message or body. */
   readonly frameBytesMax: number;

@@ -468,6 +468,11 @@ export class Replica {
     return this.#admin.isRemoved;
   }
 
+  /** How long before the latest turn the node had last heard from the leader of partition 0. */
+  get stalenessMs(): number | undefined {
+    return this.#partitions[0]?.staleness.ms;
+  }
+
   status(): NodeStatus {
     return this.#admin.status();
   }

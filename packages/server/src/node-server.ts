@@ -136,6 +136,7 @@ export class NodeServer {
     this.#frontEnds = new FrontEnds(parts, {
       ...forApis,
       status: () => this.status(),
+      stalenessMs: () => this.#replica?.stalenessMs,
       directory: () => this.#directory,
       regions: () => this.#regions(),
     });

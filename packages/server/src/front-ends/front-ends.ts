@@ -19,6 +19,7 @@ export interface FrontEndSources extends Pick<FrontEndCallsOptions, 'clusterNowM
   readonly access: NodeAccess;
   readonly origins: Origins;
   readonly status: () => NodeStatus;
+  readonly stalenessMs: () => number | undefined;
   readonly directory: () => readonly DirectoryEntry[];
   readonly regions: () => readonly RegionStatus[];
 }
@@ -117,11 +118,12 @@ export class FrontEnds implements Face {
     const { config, version, storage } = this.#parts;
     const { access, origins, directory, regions } = this.#sources;
     const { cluster, region, node } = config;
-    const { keyBytesMax, valueBytesMax } = config.limits;
+    const { keyBytesMax, valueBytesMax, listLimitMax } = config.limits;
     // A reload changes `clientLimits` in place, and the prototype makes that visible without a copy per call.
     const limits = Object.assign(Object.create(config.clientLimits) as typeof config.clientLimits, {
       keyBytesMax,
       valueBytesMax,
+      listLimitMax,
     });
     return {
       cluster,
@@ -136,6 +138,10 @@ export class FrontEnds implements Face {
         origins.senderOf(request as Asked) === 'foreign' ? foreignPage(request as Asked) : null,
       unavailable: () => this.#calls.absence?.detail ?? null,
       raft: () => raftOf(this.#sources.status()),
+      leaderContact: () => ({
+        hasLeader: raftOf(this.#sources.status()).leader !== null,
+        stalenessMs: this.#sources.stalenessMs(),
+      }),
       members: () =>
         directory().map((member) => ({
           node: member.node,

@@ -16,4 +16,6 @@ interface Protocol {
   readonly start: (host: FrontEndHost, address: FrontEndAddress) => Promise<RunningFrontEnd>;
 }
 
-export const protocols: readonly Protocol[] = [];
+export const protocols: readonly Protocol[] = [
+  { name: 'consul', start: async (host, address) => (await import('@skerry/consul')).startConsul(host, address) },
+];

@@ -185,6 +185,10 @@ export class FakeReplica implements ReplicaLike {
     return true;
   }
 
+  get stalenessMs(): number {
+    return 0;
+  }
+
   clusterNowMs(): number {
     return this.clusterMs;
   }
