@@ -464,6 +464,11 @@ export class Replica {
     return this.#turn.regionKnows(feature);
   }
 
+  /** The features that the region's logs and state depend on, as far as this node has applied them. */
+  featuresInUse(): readonly string[] {
+    return this.#partitions.flatMap(({ state }) => [...state.header.features]);
+  }
+
   get isRemoved(): boolean {
     return this.#admin.isRemoved;
   }

@@ -272,6 +272,7 @@ export class NodeServer {
       contacts: contactsOf(config),
       incarnations: new Incarnations(storage),
       isMember: (node) => mayBeMember(node, replica.status(), this.#directory),
+      requiredFeatures: () => replica.featuresInUse(),
       limits: config.peerLimits,
       events: {
         peerUp: (node, theirs) => loop.peerUp(node, theirs),

@@ -5,6 +5,8 @@ import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
 import { Cluster } from '../../faults/lib/cluster.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { Region, type RegionOptions } from '../../faults/lib/region.ts';
+import type { RegionNode } from '../../faults/lib/region-node.ts';
+import { until } from '../../faults/lib/until.ts';
 import { fixturePath, pack, settings, unpack } from './folders.ts';
 import { readJson } from './releases.ts';
 
@@ -87,6 +89,22 @@ describe('history', { timeout: 120_000 }, () => {
       { value: 'public', message: 'PUBLIC' },
       { purged: true },
     ]);
+  });
+
+  // Skipped where the release cannot be built, as in a shallow clone.
+  test.skipIf(whyNoBuilds('0.2') !== null)('makes a region reject a node of 0.2, and both logs say why', async () => {
+    const region = await start({ settings: { partitions: 1 } });
+    const db = await region.client();
+    await until('history', async () => (await db.historyStatus()).enabled);
+    await region.settled();
+    const [old, ...others] = region.nodes as [RegionNode, ...RegionNode[]];
+    await old.stop();
+    rmSync(old.dataFolder, { recursive: true });
+    old.start({ bin: await binOf('0.2') });
+    const reason = 'the region uses the feature revisions, which the node lacks: upgrade the node to 0.3';
+    await until('the rejection', () => old.log.includes(reason) && others.some(({ log }) => log.includes(reason)));
+    expect((await db.set('k', 'v')).valid).toBe(true);
+    region.requireNoCrash();
   });
 
   // Skipped where the release cannot be built, as in a shallow clone.

@@ -28,6 +28,8 @@ export interface PeerMeshOptions extends PeerContext {
   readonly incarnations: Incarnations;
   /** Default: every node counts as a member. */
   readonly isMember?: (node: NodeId) => boolean;
+  /** A peer that lacks one of these could not read the region's log or snapshots. Default: none. */
+  readonly requiredFeatures?: () => readonly string[];
   readonly events: PeerEvents;
 }
 
@@ -265,6 +267,11 @@ export class PeerMesh {
   }
 
   async #admit(hello: PeerHello, features: ReadonlySet<string>, dialledHere: boolean): Promise<PeerRefusal | null> {
+    const missing = this.#options.requiredFeatures?.().find((feature) => !features.has(feature));
+    if (missing !== undefined) {
+      const detail = `the region uses the feature ${missing}, which the node lacks: upgrade the node to 0.3`;
+      return { code: 'PROTOCOL_VERSION', detail, node: hello.node };
+    }
     this.#options.events.met?.(hello, features);
     // Two removed nodes that have since lost their disks would otherwise elect each other and form a second region.
     if (features.has(emptyWords.new) && this.#options.isMember?.(hello.node) === false)

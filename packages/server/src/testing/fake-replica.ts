@@ -181,6 +181,10 @@ export class FakeReplica implements ReplicaLike {
     return idle ? null : { batch, messages, answers, parked: [], directory, link, regions };
   }
 
+  featuresInUse(): readonly string[] {
+    return [];
+  }
+
   regionKnows(): boolean {
     return true;
   }
