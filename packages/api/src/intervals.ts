@@ -59,8 +59,8 @@ export interface IntervalResult {
 /** The most bytes of keys and values that one read of an interval returns. A larger one fails with `LIMIT_EXCEEDED`. */
 export const intervalBytesMax: number = 64 * 1_024 * 1_024;
 
-/** No key is longer than 1,024 bytes, so the rest of a longer bound makes no difference. */
-const significantBytes = 1_025;
+/** No setting allows a key of this many bytes, so the rest of a longer bound makes no difference. */
+const significantBytes = 1_125;
 
 /** The longest bound of an interval, in UTF-8 bytes. Rounding can complete a character. */
 export const boundBytesMax: number = significantBytes + 3;

@@ -76,7 +76,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
   const [modulus = 0] = features.includes('split') ? [reader.varint(), reader.u8(), reader.varint()] : [];
   if (features.includes('split')) for (let left = 3 * reader.count() + 1; left > 0; left--) reader.varint();
   if (features.includes('revisions')) {
-    for (let left = 13; left > 0; left--) reader.varint();
+    for (let left = 15; left > 0; left--) reader.varint();
     reader.text();
     reader.varint();
   }

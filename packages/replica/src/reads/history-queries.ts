@@ -57,7 +57,7 @@ function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answe
       `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${facts.oldestRevision}, from ${isoTime(facts.baseMs)}`,
     );
   const asked = operation.revision ?? reader.revisionAt(timeMs ?? 0);
-  const isLost = asked < facts.compactedRevision && asked > facts.compactedRevision - restoreGap;
+  const isLost = asked < facts.restoredRevision && asked > facts.restoredRevision - restoreGap;
   if (isLost)
     return errorAnswer('REVISION_UNKNOWN', `revision ${asked} is not in the backup that this region was restored from`);
   if (asked > facts.revision)

@@ -86,6 +86,8 @@ const full: StateHeader = {
     oldestMs: 35,
     baseMs: 34,
     compactedRevision: 36,
+    restoredRevision: 44,
+    lastRemoval: 45,
     bytes: 37,
     bytesMax: 38,
     firstStored: 39,

@@ -103,6 +103,7 @@ export const history: Changes<HistoryCommand> = {
       if (origin !== header.origin) return;
       header.history.revision += restoreGap;
       header.history.compactedRevision = header.history.revision;
+      header.history.restoredRevision = header.history.revision;
     },
   },
 };

@@ -127,6 +127,19 @@ export class ChangeLog {
     return null;
   }
 
+  /** The keys from `first` to below `end` ('': no bound) that have an index record. Do not write to the store while iterating. */
+  *indexedKeys(first: string, end: string): Generator<string, void, undefined> {
+    const { from, to } = this.#index;
+    const range = { from: from + indexBound(first), to: end === '' ? to : from + indexBound(end), limit: 1 };
+    while (compareText(range.from, range.to) < 0) {
+      const [stored] = this.#store.scan(range);
+      if (stored === undefined) return;
+      const key = stored.key.slice(from.length, -13);
+      yield key;
+      range.from = `${from}${key}\u0001`;
+    }
+  }
+
   #register(head: ChunkHead, length: number): void {
     for (const { key, revision } of head.indexed) this.#store.defer(this.#indexName(key, revision), emptyBytes);
     this.#facts.bytes += storedSize(head, length);
@@ -144,6 +157,12 @@ export class ChangeLog {
   #chunkOf({ key, value }: StorageRecord): StoredChunk {
     return { name: key.slice(this.#chunks.from.length), bytes: value };
   }
+}
+
+/** No indexed key contains U+0000, so a bound with that character divides the keys where this one does. */
+function indexBound(bound: string): string {
+  const at = bound.indexOf('\0');
+  return at < 0 ? bound : `${bound.slice(0, at)}\u0001`;
 }
 
 export function storedSize({ indexed }: ChunkHead, length: number): number {

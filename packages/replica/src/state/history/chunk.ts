@@ -12,6 +12,10 @@ export interface Version extends KeyRevisions {
   readonly value: Uint8Array | null;
   /** The value was attached to a lease, in any region. */
   readonly isLeased: boolean;
+  /** As in `KeyState`. */
+  readonly lease?: string | undefined;
+  readonly flags?: string | undefined;
+  readonly lockIndex?: number | undefined;
 }
 
 /**
@@ -64,9 +68,17 @@ const regionOrNull = optional(region);
 const noteOrNull = optional(noteLayout);
 
 /** `newSource`: the region and note follow. Otherwise they are those of the change before. */
-const flags = { newSource: 1, deleted: 2, hasPrevious: 4, purged: 8, leased: 16, hasWriter: 32 } as const;
+const flags = {
+  newSource: 1,
+  deleted: 2,
+  hasPrevious: 4,
+  purged: 8,
+  leased: 16,
+  hasWriter: 32,
+  hasHolding: 64,
+} as const;
 
-/** An upper bound of what a change takes besides its key, value and note. */
+/** An upper bound of what a change takes besides its key, value, note, lease and flags. */
 export const changeOverheadBytes = 64;
 
 /** Each change is encoded relative to the one before, because every byte of the history is written to disk several times. */
@@ -101,6 +113,10 @@ export class ChunkWriter {
       writeStampAfter(w, previous.stamp, this.#lastStamp);
       this.#lastStamp = previous.stamp;
       if (previous.value !== null) w.bytes(previous.value);
+      if ((set & flags.hasHolding) !== 0)
+        w.text(previous.lease ?? '')
+          .text(previous.flags ?? '')
+          .varint(previous.lockIndex ?? 0);
     }
     if (isIndexed(change)) this.#indexed.push({ key, revision });
     this.#last = change;
@@ -123,6 +139,7 @@ function flagsOf({ region: from, note, writer, deletedAs, previous }: LoggedChan
   if (writer !== null) set |= flags.hasWriter;
   if (deletedAs !== null) set |= flags.deleted;
   if (previous === null) return set;
+  if ((previous.lease ?? previous.flags ?? previous.lockIndex) !== undefined) set |= flags.hasHolding;
   return (
     set | flags.hasPrevious | (previous.value === null ? flags.purged : 0) | (previous.isLeased ? flags.leased : 0)
   );
@@ -190,6 +207,11 @@ function decodeChange(r: ByteReader, last: LoggedChange | null, lastStamp: Stamp
             stamp: readStampAfter(r, lastStamp),
             value: (set & flags.purged) === 0 ? r.bytes() : null,
             isLeased: (set & flags.leased) !== 0,
+            ...((set & flags.hasHolding) !== 0 && readHolding(r)),
           },
   };
+}
+
+function readHolding(r: ByteReader): Pick<Version, 'lease' | 'flags' | 'lockIndex'> {
+  return { lease: r.text() || undefined, flags: r.text() || undefined, lockIndex: r.varint() || undefined };
 }

@@ -15,8 +15,12 @@ export interface HistoryFacts {
   oldestMs: number;
   /** The wall-clock time of `baseRevision`; 0 if it is unknown. */
   baseMs: number;
-  /** The revision at which the region continued after its last restore from a backup; 0: it was never restored. */
+  /** The front ends may not read below this revision. The native history ignores it. */
   compactedRevision: number;
+  /** The revision at which the region continued after its last restore from a backup; 0: it was never restored. */
+  restoredRevision: number;
+  /** The revision of the latest deletion that has no tombstone any more. */
+  lastRemoval: number;
   /** The size of the log and its index, and the leader's limit for it. */
   bytes: number;
   bytesMax: number;
@@ -45,6 +49,8 @@ export const historyFactsLayout: Field<FirstFacts> = record<FirstFacts>({
   oldestRevision: count,
   oldestMs: count,
   compactedRevision: count,
+  restoredRevision: count,
+  lastRemoval: count,
   bytes: count,
   bytesMax: count,
   firstStored: count,
@@ -65,6 +71,8 @@ export function noHistory(): HistoryFacts {
     oldestMs: 0,
     baseMs: 0,
     compactedRevision: 0,
+    restoredRevision: 0,
+    lastRemoval: 0,
     bytes: 0,
     bytesMax: 0,
     firstStored: 0,

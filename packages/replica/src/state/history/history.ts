@@ -24,6 +24,8 @@ export class History {
   readonly purges: Purges;
   /** The author and message of the write that is being applied. */
   note: Note | null = null;
+  /** The changes of the latest Raft entry, for watches. */
+  appended: LoggedChange[] = [];
   /** The changes of the open revision, one per key. Most revisions have only one, which needs no map. */
   #first: OpenChange | null = null;
   readonly #others: Map<string, OpenChange> = new Map();
@@ -41,6 +43,7 @@ export class History {
   begin(wallMs: number, clusterMs: number): void {
     this.log.time = { wallMs, clusterMs };
     this.#bytesBefore = this.facts.bytes;
+    if (this.appended.length > 0) this.appended = [];
   }
 
   /** The entry ends. Trimming here keeps the history within its limit however fast writes arrive. */
@@ -67,20 +70,30 @@ export class History {
     // Only the region that wrote the value has its lease; the others recognize a mark in its timestamp.
     const isLeased =
       record.lease !== null || (part.dot.replica !== this.#header.origin && leasedBy(key, record.value) !== null);
-    if (revisions === undefined || revisions.modRevision < baseRevision)
-      return { modRevision: baseRevision, createRevision: baseRevision, changeCount: 1, stamp, value, isLeased };
-    const { modRevision, createRevision, changeCount } = revisions;
-    return { modRevision, createRevision, changeCount, stamp, value, isLeased };
+    const isCounted = revisions !== undefined && revisions.modRevision >= baseRevision;
+    return {
+      modRevision: isCounted ? revisions.modRevision : baseRevision,
+      createRevision: isCounted ? revisions.createRevision : baseRevision,
+      changeCount: isCounted ? revisions.changeCount : 1,
+      stamp,
+      value,
+      isLeased,
+      lease: record.lease ?? undefined,
+      flags: part.flags === undefined || part.flags === 0n ? undefined : String(part.flags),
+      lockIndex: record.lockIndex === 0 ? undefined : record.lockIndex,
+    };
   }
 
-  /** Records that a write from `region` gives the key `value`. Returns the revisions for its new record, if it shows a register. */
+  /** Records that a write from `region` gives the key `value`. Returns the revisions for its new record; a tombstone keeps its deletion's. */
   put(key: string, value: Value, current: KeyRecord | null, region: RegionId | null): KeyRevisions | undefined {
     if (!this.facts.isEnabled || !hasHistory(key)) return undefined;
     const before = this.versionOf(key, current);
     const bytes = registerValue(value);
     if (bytes === null) {
-      if (before !== null) this.#change(key, before, { region, value }).deletedAs = valueStamp(value);
-      return undefined;
+      if (before === null) return current?.revisions;
+      const deletion = this.#change(key, before, { region, value });
+      deletion.deletedAs = valueStamp(value);
+      return { modRevision: deletion.revision, createRevision: 0, changeCount: 0 };
     }
     // A merge can rewrite what the register hides, without changing what readers see.
     if (before?.value != null && equalStamps(before.stamp, valueStamp(value)) && equalBytes(before.value, bytes))
@@ -108,7 +121,15 @@ export class History {
   /** Records that the key's record is removed without a tombstone. */
   remove(key: string, current: KeyRecord, stamp: Stamp): void {
     const before = this.facts.isEnabled && hasHistory(key) ? this.versionOf(key, current) : null;
-    if (before !== null) this.#change(key, before, { region: null, value: null }).deletedAs = stamp;
+    if (before === null) return this.collected(current);
+    const deletion = this.#change(key, before, { region: null, value: null });
+    deletion.deletedAs = stamp;
+    this.facts.lastRemoval = deletion.revision;
+  }
+
+  /** A record that shows no register is dropped, and with it the revision of its deletion. */
+  collected({ revisions }: KeyRecord): void {
+    this.facts.lastRemoval = Math.max(this.facts.lastRemoval, revisions?.modRevision ?? 0);
   }
 
   /** Ends the open revision. It takes a number only if it changed a register. */
@@ -126,6 +147,7 @@ export class History {
     // The key was created and deleted within the revision.
     if (change.previous === null && change.deletedAs !== null) return;
     this.log.append(change);
+    this.appended.push(change);
     this.facts.revision = change.revision;
   }
 

@@ -30,6 +30,8 @@ const keptMax = 4_096;
  * overtake the write that replaces a purged value, and a region that catches up through anti-entropy skips the log entry of the purge.
  */
 export class Purges {
+  /** Counts the purges since this state was opened, so that readers notice that values they hold may be purged. */
+  addedCount = 0;
   readonly #parts: MachineParts;
   readonly #prefix: string;
   readonly #byKey: Map<string, Purge> = new Map();
@@ -46,6 +48,7 @@ export class Purges {
     const { header, store } = this.#parts;
     const purge = { below: stampMax(below, this.#byKey.get(key)?.below ?? below), scrub: requestScrub(header.history) };
     this.#byKey.set(key, purge);
+    this.addedCount++;
     store.defer(this.#prefix + key, encoded(layout, purge));
   }
 

@@ -307,8 +307,9 @@ export class Regions {
     const highest = this.#values.tombstones.collect(
       stable,
       { untilMs: this.#header.clusterMs - keepMs, limit },
-      (key, value) => {
-        if (isAnyOut) legacyTombstones.add(key, value);
+      (key, record) => {
+        this.#values.history.collected(record);
+        if (isAnyOut) legacyTombstones.add(key, record.value);
       },
     );
     if (highest !== null) this.#header.collected = stampMax(this.#header.collected, highest);

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import { isTombstone, type Value } from '@skerry/crdt';
 import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
-import { decodeKeyRecord } from './key-record.ts';
+import { decodeKeyRecord, type KeyRecord } from './key-record.ts';
 
 /** Fewer tombstones in a row are cheaper to read than to skip. */
 const tombstonesMin = 32;
@@ -18,6 +18,7 @@ interface Range {
 /** A key's record that is decoded only if the reader has time for it. */
 export interface ScannedRecord extends StorageRecord {
   readonly decode: () => Value;
+  readonly record: () => KeyRecord;
 }
 
 /**
@@ -61,12 +62,12 @@ export class DeletedRanges {
         const end = isInReach ? known.from : to;
         for (const { key, value } of compareText(position, end) < 0 ? read({ from: position, to: end }) : []) {
           const seen = { isDeleted: false };
-          const decode = (): Value => {
-            const decoded = decodeKeyRecord(value).value;
-            seen.isDeleted = isTombstone(decoded);
+          const record = (): KeyRecord => {
+            const decoded = decodeKeyRecord(value);
+            seen.isDeleted = isTombstone(decoded.value);
             return decoded;
           };
-          yield { key, value, decode };
+          yield { key, value, record, decode: () => record().value };
           position = `${key}\0`;
           if (seen.isDeleted) count++;
           else {

@@ -3,6 +3,7 @@ import { compareStamps, isTombstone, stampMax, valueStamp, type Stamp, type Valu
 import { decoded, encoded, keyValue, record as recordOf, stamp as stampField, wide } from '../record.ts';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
+import type { KeyRecord } from './key-record.ts';
 import type { KeyRecords } from './key-records.ts';
 import { positionsLayout, type Positions } from '../regions/region-record.ts';
 
@@ -72,7 +73,7 @@ export class Tombstones {
   collect(
     stable: Positions,
     { untilMs, limit }: { readonly untilMs: number; readonly limit: number },
-    dropped: (key: string, value: Value) => void,
+    dropped: (key: string, record: KeyRecord) => void,
   ): Stamp | null {
     let highest: Stamp | null = null;
     let exchangedLeft = limit;
@@ -88,9 +89,9 @@ export class Tombstones {
           run.first = numberOf(indexKey, from) + 1;
         }
         const key = indexKey.slice(from.length);
-        const value = this.#drop(key, tombstone);
-        if (value === null) continue;
-        dropped(key, value);
+        const gone = this.#drop(key, tombstone);
+        if (gone === null) continue;
+        dropped(key, gone);
         highest = stampMax(highest ?? tombstone.stamp, tombstone.stamp);
       }
     }
@@ -137,12 +138,13 @@ export class Tombstones {
    * The tombstone, unless the key was written or deleted again since: by a delete with an earlier stamp, too, which took away what
    * others may still have.
    */
-  #drop(key: string, { stamp, sum }: TombstoneRecord): Value | null {
-    const value = this.#records.read(key)?.value ?? null;
+  #drop(key: string, { stamp, sum }: TombstoneRecord): KeyRecord | null {
+    const record = this.#records.read(key);
+    const value = record?.value ?? null;
     if (value === null || !isTombstone(value)) return null;
     if (compareStamps(valueStamp(value), stamp) !== 0 || sumOf(value) !== sum) return null;
     this.#records.delete(key);
-    return value;
+    return record;
   }
 }
 

@@ -1,0 +1,127 @@
+import { compareText } from '@skerry/base';
+import { isEmptyInterval, type KeyInterval, type KeyState } from '@skerry/api';
+import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
+import type { Machine } from '../machine.ts';
+import { decodeKeyRecord, type KeyRecord } from '../values/key-record.ts';
+import type { Version } from './chunk.ts';
+import type { HistoryFacts } from './facts.ts';
+import { hasHistory } from './history.ts';
+import { HistoryReader } from './reader.ts';
+
+/** One step reads so many records or bytes. */
+const stepRecords = 128;
+const stepBytes = 64 * 1_024;
+
+/** Keys in ascending order, and nothing between two pieces of work. The state machine may continue after any item. */
+export type States = Generator<KeyState | void, void, undefined>;
+
+export function stateOf(key: string, version: Version): KeyState {
+  const { value, createRevision, modRevision, changeCount, lease, flags, lockIndex } = version;
+  const state: { -readonly [Name in keyof KeyState]: KeyState[Name] } = {
+    key,
+    value,
+    createRevision,
+    modRevision,
+    changeCount,
+  };
+  if (lease !== undefined) state.lease = lease;
+  if (flags !== undefined) state.flags = flags;
+  if (lockIndex !== undefined) state.lockIndex = lockIndex;
+  return state;
+}
+
+/** The key's register now, or null if it holds none. */
+export function currentState({ values }: Machine, key: string): KeyState | null {
+  const version = hasHistory(key) ? values.history.versionOf(key, values.read(key)) : null;
+  return version && stateOf(key, version);
+}
+
+/** Why the front ends cannot read at `revision`, or null if they can. */
+export function unreadable(facts: HistoryFacts, revision: number): 'compacted' | 'futureRevision' | null {
+  if (revision > facts.revision) return 'futureRevision';
+  return revision < Math.max(facts.compactedRevision, facts.oldestRevision) ? 'compacted' : null;
+}
+
+/**
+ * The registers of an interval as of a readable revision (null: the latest one). A value that was purged is null. The pauses differ
+ * between replicas, and the states do not.
+ */
+export function statesIn(machine: Machine, interval: KeyInterval, revision: number | null): States {
+  return scanInterval(machine, interval, { revision: revision ?? machine.header.history.revision });
+}
+
+export interface IntervalScan {
+  readonly revision: number;
+  /** Gets the revision of each tombstone. Without it, the scan can skip tombstones. */
+  readonly onDeletion?: ((revision: number) => void) | undefined;
+}
+
+export function* scanInterval(machine: Machine, interval: KeyInterval, { revision, onDeletion }: IntervalScan): States {
+  const { history } = machine.values;
+  // Within a Raft entry, the changes of its earlier commands are not stored yet.
+  if (revision < history.facts.revision) history.log.flush();
+  const reader = new HistoryReader(machine);
+  for (let rest = isEmptyInterval(interval) ? null : interval; rest !== null;) {
+    const step = readStep(machine, rest, onDeletion !== undefined);
+    if (revision < history.facts.revision) addRemoved(machine, rest, step);
+    for (const [key, record] of step.records) {
+      let version = history.versionOf(key, record);
+      if (version === null && record?.revisions !== undefined) onDeletion?.(record.revisions.modRevision);
+      const isUnchanged = version === null ? revision === history.facts.revision : version.modRevision <= revision;
+      if (!isUnchanged) version = yield* reader.versionAt(key, revision);
+      if (version !== null) yield stateOf(key, isUnchanged ? version : { ...version, value: copyOf(version) });
+    }
+    rest = step.next === null ? null : { ...rest, key: step.next };
+    if (rest !== null) yield;
+  }
+}
+
+/** A view would keep its whole chunk in memory. */
+function copyOf({ value }: Version): Uint8Array | null {
+  return value?.slice() ?? null;
+}
+
+interface Step {
+  /** In key order. null: the key has no record now, or the scan skipped its tombstone. */
+  records: (readonly [key: string, record: KeyRecord | null])[];
+  /** Where the next step begins; null: the interval ends with this one. */
+  next: string | null;
+}
+
+function readStep({ values, keys, store }: Machine, { key: from, end }: KeyInterval, withTombstones: boolean): Step {
+  if (end === undefined) return { records: hasHistory(from) ? [[from, values.read(from)]] : [], next: null };
+  const range = { from: keys.user(from), to: end === '' ? keys.userTo : keys.user(end) };
+  const scan = (part: StorageRange): Iterable<StorageRecord> => store.scan(part);
+  const all: Iterable<StorageRecord & { readonly record?: () => KeyRecord }> = withTombstones
+    ? scan(range)
+    : values.records.deleted.scan(range, scan);
+  const records: Step['records'] = [];
+  let [count, bytes] = [0, 0];
+  for (const stored of all) {
+    const key = stored.key.slice(keys.userFrom.length);
+    if (count++ === stepRecords || bytes >= stepBytes) return { records, next: key };
+    if (!hasHistory(key)) continue;
+    bytes += stored.value.length;
+    records.push([key, stored.record?.() ?? decodeKeyRecord(stored.value)]);
+  }
+  return { records, next: null };
+}
+
+/** Adds the keys that the history's index has and the scan did not find. There can be many, so this may shorten the step. */
+function addRemoved({ values }: Machine, { key: from, end }: KeyInterval, step: Step): void {
+  if (end === undefined) return;
+  const records = new Map(step.records);
+  let count = 0;
+  for (const key of values.history.log.indexedKeys(from, step.next ?? end)) {
+    if (count++ === stepRecords) {
+      step.next = key;
+      break;
+    }
+    if (!records.has(key)) records.set(key, null);
+  }
+  const { next } = step;
+  if (count === 0) return;
+  step.records = [...records]
+    .filter(([key]) => next === null || compareText(key, next) < 0)
+    .sort(([a], [b]) => compareText(a, b));
+}

@@ -1,0 +1,178 @@
+import { intervalBytesMax } from '@skerry/api';
+import type { Machine } from '../machine.ts';
+import { nameFrom } from './change-log.ts';
+import { decodeChunk, type LoggedChange, type Version } from './chunk.ts';
+import { HistoryReader, TrimmedMeanwhile, type Steps } from './reader.ts';
+import { stateBytes } from './selection.ts';
+
+/** A change and the version that it wrote; null: it deleted the key. */
+export interface RevisionEvent {
+  readonly change: LoggedChange;
+  readonly version: Version | null;
+}
+
+export interface ReplayRequest {
+  /** The page begins after this revision, which must not be older than the oldest one kept. */
+  readonly after: number;
+  readonly isWatched: (key: string) => boolean;
+  /** The page ends with the revision that reaches one of these. */
+  readonly room: { readonly events: number; readonly bytes: number };
+}
+
+export interface ReplayPage {
+  readonly events: readonly RevisionEvent[];
+  /** The page has every watched change up to this revision. */
+  readonly revision: number;
+}
+
+/** A page reads at most so many changes of the log, so that a watch of few keys also advances. */
+const scannedMax = 50_000;
+/** Following a key's chain back decodes a chunk per write, so reading this many changes ahead for the key is usually cheaper. */
+const lookAheadPerKey = 512;
+const changesPerStep = 256;
+
+export function eventSize({ change: { key, previous }, version }: RevisionEvent): number {
+  return stateBytes({ key, value: version?.value ?? null }) + (previous?.value?.length ?? 0);
+}
+
+/**
+ * The next whole revisions of the log, or null if the first one is larger than `intervalBytesMax`. A change holds only the value that it
+ * replaced, so the value that it wrote comes from the key's next change or from its record.
+ */
+export function* replayPage(machine: Machine, request: ReplayRequest): Steps<ReplayPage | null> {
+  const { room } = request;
+  const reader = new HistoryReader(machine);
+  const page = new PendingPage(machine, request);
+  const revision = yield* page.gather();
+  yield* page.lookAhead(yield* page.readCurrent(reader));
+  const events: RevisionEvent[] = [];
+  let bytes = 0;
+  for (const { change, version } of page.events) {
+    const isNext = change.revision !== (events.at(-1)?.change.revision ?? change.revision);
+    if (isNext && bytes >= room.bytes) return { events, revision: change.revision - 1 };
+    const written = version === undefined ? yield* reader.versionAt(change.key, change.revision) : version;
+    const event = { change, version: written };
+    events.push(event);
+    bytes += eventSize(event);
+    if (bytes > intervalBytesMax) return before(events, change.revision);
+    if (version === undefined) yield;
+  }
+  return { events, revision };
+}
+
+function before(all: readonly RevisionEvent[], revision: number): ReplayPage | null {
+  const events = all.filter(({ change }) => change.revision < revision);
+  return events.length === 0 ? null : { events, revision: revision - 1 };
+}
+
+interface PendingEvent {
+  readonly change: LoggedChange;
+  /** undefined: not found yet. */
+  version: Version | null | undefined;
+}
+
+class PendingPage {
+  readonly events: PendingEvent[] = [];
+  readonly #machine: Machine;
+  readonly #request: ReplayRequest;
+  readonly #changes: Generator<LoggedChange, void, undefined>;
+  /** The last event of each key, while its version is unknown. */
+  readonly #open: Map<string, PendingEvent> = new Map();
+
+  constructor(machine: Machine, request: ReplayRequest) {
+    this.#machine = machine;
+    this.#request = request;
+    this.#changes = changesAfter(machine, request.after);
+  }
+
+  /** Collects the page's changes, and returns the last revision that it covers. */
+  *gather(): Steps<number> {
+    const { isWatched, room, after } = this.#request;
+    const { facts, purges } = this.#machine.values.history;
+    let [bytes, last] = [0, after];
+    for (let scanned = 1; ; scanned++) {
+      const { value: logged } = this.#changes.next();
+      if (logged === undefined) return Math.max(after, facts.revision);
+      const { key, revision } = logged;
+      this.#resolve(logged);
+      const isFull = this.events.length >= room.events || bytes >= room.bytes || scanned > scannedMax;
+      if (isFull && revision > last) return revision - 1;
+      last = revision;
+      if (isWatched(key)) {
+        const change = { ...logged, previous: detached(purges.redact(key, logged.previous)) };
+        const event: PendingEvent = { change, version: change.deletedAs === null ? undefined : null };
+        this.events.push(event);
+        if (event.version === undefined) this.#open.set(key, event);
+        bytes += eventSize({ change, version: null });
+      }
+      if (scanned % changesPerStep === 0 || (logged.previous?.value?.length ?? 0) > room.bytes / 16) yield;
+    }
+  }
+
+  /** Takes the versions of keys that have not changed since, until they fill the page. Returns the number of other keys met. */
+  *readCurrent(reader: HistoryReader): Steps<number> {
+    let [bytes, count, changed] = [0, 0, 0];
+    for (const [key, event] of this.#open) {
+      if (bytes >= this.#request.room.bytes) break;
+      const current = reader.current(key);
+      bytes += current?.value?.length ?? 0;
+      if (current?.modRevision === event.change.revision) {
+        event.version = current;
+        this.#open.delete(key);
+      } else changed++;
+      if (++count % changesPerStep === 0) yield;
+    }
+    return changed;
+  }
+
+  /** Reads on in the log while that is likely to find the next changes of `keyCount` keys sooner than their chains would. */
+  *lookAhead(keyCount: number): Steps<void> {
+    let [left, bytes] = [keyCount, 0];
+    for (let scanned = 1; scanned <= left * lookAheadPerKey && bytes < 4 * this.#request.room.bytes; scanned++) {
+      const { value: logged } = this.#changes.next();
+      if (logged === undefined) return;
+      const size = logged.previous?.value?.length ?? 0;
+      if (this.#resolve(logged)) [left, bytes] = [left - 1, bytes + size];
+      if (scanned % changesPerStep === 0 || size > this.#request.room.bytes / 16) yield;
+    }
+  }
+
+  #resolve({ key, previous }: LoggedChange): boolean {
+    const event = this.#open.get(key);
+    if (event === undefined) return false;
+    event.version = detached(this.#machine.values.history.purges.redact(key, previous));
+    return this.#open.delete(key);
+  }
+}
+
+/** A view would keep its whole chunk in memory. */
+function detached(version: Version | null): Version | null {
+  return version?.value == null ? version : { ...version, value: version.value.slice() };
+}
+
+/** The state machine may continue between any two changes. Every Raft entry stores whole revisions. */
+function* changesAfter({ values }: Machine, revision: number): Generator<LoggedChange, void, undefined> {
+  const { log, facts } = values.history;
+  let name = log.chunkBefore(nameFrom(revision + 1))?.name.slice(0, 12) ?? nameFrom(facts.firstStored);
+  for (;;) {
+    if (revision < facts.oldestRevision) throw new TrimmedMeanwhile();
+    const [next] = log.chunksAfter(name);
+    if (next === undefined) return;
+    name = next.name;
+    for (const change of decodeChunk(next.bytes).changes) if (change.revision > revision) yield change;
+  }
+}
+
+/** The changes that the last Raft entry made to the watched keys. Call it before the next entry is applied. */
+export function latestEvents(machine: Machine, isWatched: (key: string) => boolean): RevisionEvent[] {
+  const { history } = machine.values;
+  const changes = history.appended.filter(({ key }) => isWatched(key));
+  const following: Map<string, Version | null> = new Map();
+  const events = changes.reverse().map((change): RevisionEvent => {
+    const { key, previous } = change;
+    const known = following.get(key);
+    following.set(key, previous);
+    return { change, version: known === undefined ? history.versionOf(key, machine.values.read(key)) : known };
+  });
+  return events.reverse();
+}

@@ -1,0 +1,78 @@
+import { compareBytes, compareText, emptyBytes } from '@skerry/base';
+import type { IntervalResult, KeyState, Selection } from '@skerry/api';
+
+/** What an entry counts for besides its key and value, so that a limit in bytes also bounds the number of entries. */
+const entryOverheadBytes = 48;
+/** A sorted selection drops its surplus once that is this much, or as much as it keeps. */
+const surplusMin = { entries: 64, bytes: 1_024 * 1_024 };
+
+/** Filters, sorts and limits the keys of an interval. With a limit, it holds about twice that many entries at most. */
+export class Selector {
+  /** The size of the entries that it holds. */
+  bytes = 0;
+  readonly #selection: Selection;
+  readonly #limit: number;
+  readonly #isInKeyOrder: boolean;
+  #entries: KeyState[] = [];
+  #count = 0;
+  #matches = 0;
+  #bytesAfterCut = 0;
+
+  constructor(selection: Selection) {
+    this.#selection = selection;
+    this.#limit = selection.limit ?? Number.POSITIVE_INFINITY;
+    this.#isInKeyOrder = (selection.sortBy ?? 'key') === 'key' && selection.descending !== true;
+  }
+
+  /** Takes the keys in ascending order. */
+  add(state: KeyState): void {
+    const { countOnly, keysOnly, sortBy } = this.#selection;
+    this.#count++;
+    if (countOnly === true || !matches(state, this.#selection)) return;
+    if (++this.#matches > this.#limit && this.#isInKeyOrder) return;
+    const entry = keysOnly === true && sortBy !== 'value' ? withoutValue(state) : state;
+    this.#entries.push(entry);
+    this.bytes += stateBytes(entry);
+    const surplus = this.#entries.length - this.#limit;
+    const isLarge = this.bytes - this.#bytesAfterCut >= Math.max(this.#bytesAfterCut, surplusMin.bytes);
+    if (surplus > 0 && (isLarge || surplus >= Math.max(this.#limit, surplusMin.entries))) this.#cut();
+  }
+
+  result(): IntervalResult {
+    const { keysOnly, sortBy } = this.#selection;
+    if (!this.#isInKeyOrder) this.#cut();
+    const entries = keysOnly === true && sortBy === 'value' ? this.#entries.map(withoutValue) : this.#entries;
+    return { entries, count: this.#count, more: this.#matches > entries.length };
+  }
+
+  #cut(): void {
+    const { sortBy = 'key', descending } = this.#selection;
+    const sign = descending === true ? -1 : 1;
+    // The sort is stable, so entries that tie stay in the order of their keys.
+    this.#entries = this.#entries.sort((a, b) => sign * compareBy(sortBy, a, b)).slice(0, this.#limit);
+    this.bytes = this.#entries.reduce((sum, entry) => sum + stateBytes(entry), 0);
+    this.#bytesAfterCut = this.bytes;
+  }
+}
+
+export function stateBytes({ key, value }: Pick<KeyState, 'key' | 'value'>): number {
+  return entryOverheadBytes + key.length + (value?.length ?? 0);
+}
+
+export function withoutValue(state: KeyState): KeyState {
+  return { ...state, value: null };
+}
+
+function matches({ modRevision, createRevision }: KeyState, selection: Selection): boolean {
+  return (
+    modRevision >= (selection.minModRevision ?? 0) &&
+    modRevision <= (selection.maxModRevision ?? modRevision) &&
+    createRevision >= (selection.minCreateRevision ?? 0) &&
+    createRevision <= (selection.maxCreateRevision ?? createRevision)
+  );
+}
+
+function compareBy(target: NonNullable<Selection['sortBy']>, a: KeyState, b: KeyState): number {
+  if (target === 'key') return compareText(a.key, b.key);
+  return target === 'value' ? compareBytes(a.value ?? emptyBytes, b.value ?? emptyBytes) : a[target] - b[target];
+}
