@@ -1,1 +1,1 @@
-export { methods } from './generated/rpc.ts';
+export { startEtcd, type EtcdAddress } from './front-end.ts';

@@ -2,6 +2,7 @@ export { closeReason, closeWithReason, nodeCloseCode } from './close.ts';
 export { Dialer, handshakeMsMax, type Dialed, type DialFailure } from './dialer.ts';
 export { Keepalive } from './keepalive.ts';
 export { dial, dialNode, type CallerTls, type DialOptions } from './dial.ts';
+export { DualServer, type DualServerOptions, type StreamListener } from './dual-server.ts';
 export { dialFailure } from './failure.ts';
 export { limitFrames } from './frame-limit.ts';
 export { isPortFree, listen, makeServer, portOf, type ServerTls } from './listen.ts';

@@ -15,11 +15,15 @@ export interface ServerTls {
 }
 
 /** A server for HTTP and, by its `upgrade` event, for WebSockets. It takes connections once it listens. `tls` null: plain ones. */
-export function makeServer(handler: RequestListener, tls: ServerTls | null = null): Server {
+export function makeServer(
+  handler: RequestListener,
+  tls: ServerTls | null = null,
+  alpn: string[] = ['http/1.1'],
+): Server {
   if (tls === null) return createServer(handler);
   const { certificates, callers } = tls;
   const server = createSecureServer(
-    { requestCert: callers !== 'none', rejectUnauthorized: callers === 'required' },
+    { requestCert: callers !== 'none', rejectUnauthorized: callers === 'required', ALPNProtocols: alpn },
     handler,
   );
   // Connections that there are go on with the certificate that they began with.

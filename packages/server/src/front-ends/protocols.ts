@@ -17,5 +17,6 @@ interface Protocol {
 }
 
 export const protocols: readonly Protocol[] = [
+  { name: 'etcd', start: async (host, address) => (await import('@skerry/etcd')).startEtcd(host, address) },
   { name: 'consul', start: async (host, address) => (await import('@skerry/consul')).startConsul(host, address) },
 ];

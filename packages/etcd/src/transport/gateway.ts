@@ -1,0 +1,139 @@
+import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
+import type { Readable, Writable } from 'node:stream';
+import type { OriginRequest } from '@skerry/api';
+import { jsonOfResponse, requestOfJson } from '../codec/json.ts';
+import { knownError, refusal, type EtcdError } from '../errors.ts';
+import { etcdVersion, type Member } from '../member.ts';
+import { httpRoutes, refusalOf } from '../services/routes.ts';
+import { Call, type CallOptions } from './call.ts';
+import { detailHeaders, timeoutMsOf, tokenOf } from './headers.ts';
+import { JsonRequestReader } from './json-frames.ts';
+
+/** A request and its response, over HTTP/1.1 or HTTP/2. */
+export interface Exchange extends OriginRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly input: Readable;
+  /** Emits `close` when the response is sent or the client is gone. */
+  readonly output: Writable;
+  /** Sends the status and headers. Returns false if no body can follow. */
+  writeHead(status: number, headers: OutgoingHttpHeaders): boolean;
+}
+
+/** Serves etcd's JSON gateway, `/version` and `/health`. */
+export function serveHttp(exchange: Exchange, { connection, calls }: Pick<CallOptions, 'connection' | 'calls'>): void {
+  const { member } = connection;
+  const { method, headers } = exchange;
+  const [target = '', query = ''] = exchange.url.split('?');
+  const path = target.replace(/^\/v3beta\//, '/v3/');
+  const route = httpRoutes.get(path);
+  const foreign = member.host.foreignOrigin(exchange);
+  if (foreign !== null) {
+    if (exchange.writeHead(403, jsonType))
+      exchange.output.end(JSON.stringify(jsonOfError(refusal('PERMISSION_DENIED', foreign))));
+    exchange.input.resume();
+  } else if (method === 'OPTIONS') reply(exchange, 200, { json: {}, headers: preflightHeaders });
+  else if (path === '/version' || path === '/health') {
+    if (method !== 'GET' && method !== 'HEAD') refuseMethod(exchange, 'GET');
+    else if (path === '/health') serveHealth(exchange, member, new URLSearchParams(query));
+    else reply(exchange, 200, { json: { etcdserver: etcdVersion.server, etcdcluster: etcdVersion.cluster } });
+  } else if (route === undefined) fail(exchange, refusalOf(path) ?? refusal('NOT_FOUND', `unknown path ${path}`));
+  else if (method !== 'POST') refuseMethod(exchange, 'POST');
+  else {
+    const token = tokenOf(headers['grpc-metadata-token'] ?? headers.authorization);
+    const timeoutMs = timeoutMsOf(headers['grpc-timeout']);
+    const requiresLeader = headers['grpc-metadata-hasleader'] === 'true';
+    new JsonCall(exchange, { route, connection, calls, token, timeoutMs, requiresLeader }).start();
+  }
+}
+
+const jsonType = { 'content-type': 'application/json' };
+const preflightHeaders = {
+  'access-control-allow-methods': 'GET, POST',
+  'access-control-allow-headers': 'authorization, content-type',
+};
+
+/** With `serializable=true`, a node without a leader is healthy too. */
+function serveHealth(exchange: Exchange, member: Member, query: URLSearchParams): void {
+  const lacksLeader = query.get('serializable') !== 'true' && member.raft().leader === null;
+  const reason = member.host.unavailable() ?? (lacksLeader ? 'RAFT NO LEADER' : '');
+  reply(exchange, reason === '' ? 200 : 503, { json: { health: String(reason === ''), reason } });
+}
+
+function refuseMethod(exchange: Exchange, allow: string): void {
+  const error = refusal('UNIMPLEMENTED', `this path takes ${allow} requests`);
+  reply(exchange, allow === 'GET' ? 405 : error.httpStatus, { json: jsonOfError(error), headers: { allow } });
+}
+
+function fail(exchange: Exchange, error: EtcdError, json: object = jsonOfError(error)): void {
+  reply(exchange, error.httpStatus, { json, headers: detailHeaders(error) });
+}
+
+function jsonOfError({ code, message }: EtcdError): object {
+  return { code, message };
+}
+
+function reply(exchange: Exchange, status: number, content: { json: object; headers?: OutgoingHttpHeaders }): void {
+  const body = Buffer.from(JSON.stringify(content.json));
+  if (writeHead(exchange, status, { ...content.headers, 'content-length': body.length })) exchange.output.end(body);
+  exchange.input.resume();
+}
+
+/** Only for a request whose origin is allowed. */
+function writeHead(exchange: Exchange, status: number, headers: OutgoingHttpHeaders): boolean {
+  const { origin } = exchange.headers;
+  const cors = origin === undefined ? {} : { 'access-control-allow-origin': origin, vary: 'origin' };
+  return exchange.writeHead(status, { ...jsonType, ...cors, ...headers });
+}
+
+/** A stream sends one line for each response, as `{"result": ...}`, and a last line `{"error": ...}` if it fails. */
+class JsonCall extends Call {
+  readonly #exchange: Exchange;
+  #isStreaming = false;
+
+  constructor(exchange: Exchange, options: CallOptions) {
+    const { frameBytesMax } = options.connection.member.host.limits();
+    super(options, new JsonRequestReader(options.route.method.request, frameBytesMax));
+    this.#exchange = exchange;
+    exchange.input.on('data', (chunk: Buffer) => this.onData(chunk));
+    exchange.input.on('end', () => this.onInputEnd());
+    exchange.output.on('close', () => this.onClose());
+  }
+
+  protected encode(response: unknown): Buffer {
+    const json = JSON.stringify(jsonOfResponse(this.route.method.response, response));
+    return Buffer.from(this.route.kind === 'unary' ? json : `{"result":${json}}\n`);
+  }
+
+  protected writeOnly(bytes: Buffer): void {
+    if (writeHead(this.#exchange, 200, { 'content-length': bytes.length })) this.#exchange.output.end(bytes);
+  }
+
+  protected write(bytes: Buffer, onWritten: () => void): void {
+    this.#isStreaming ||= writeHead(this.#exchange, 200, {});
+    if (this.#isStreaming) this.#exchange.output.write(bytes, onWritten);
+  }
+
+  protected writeEnd(error: EtcdError | null): void {
+    const exchange = this.#exchange;
+    const last = error && { error: jsonOfError(error) };
+    if (this.#isStreaming) exchange.output.end(last === null ? '' : `${JSON.stringify(last)}\n`);
+    else if (error === null) this.writeOnly(Buffer.alloc(0));
+    else fail(exchange, error, this.route.kind === 'stream' ? (last as object) : jsonOfError(error));
+  }
+
+  protected setPaused(isPaused: boolean): void {
+    if (isPaused) this.#exchange.input.pause();
+    else this.#exchange.input.resume();
+  }
+
+  protected abort(): void {
+    this.#exchange.output.destroy(knownError('timeout'));
+  }
+
+  /** An empty body stands for an empty object. */
+  protected missingRequest(): unknown {
+    return requestOfJson(this.route.method.request, '{}');
+  }
+}

@@ -1,0 +1,55 @@
+import type { Method } from '../codec/schema.ts';
+import { MessageReader, newWriter } from '../codec/wire.ts';
+import { EtcdError, refusal } from '../errors.ts';
+import { ByteQueue } from './byte-queue.ts';
+import type { RequestReader } from './call.ts';
+
+/** A gRPC message begins with a compression flag and its length in four bytes. */
+const prefixBytes = 5;
+
+export class GrpcRequestReader<Request> implements RequestReader {
+  readonly #method: Pick<Method<Request, never>, 'decode' | 'request'>;
+  readonly #messageBytesMax: number;
+  readonly #queue = new ByteQueue();
+
+  constructor(method: Pick<Method<Request, never>, 'decode' | 'request'>, messageBytesMax: number) {
+    this.#method = method;
+    this.#messageBytesMax = messageBytesMax;
+  }
+
+  get bufferedBytes(): number {
+    return this.#queue.length;
+  }
+
+  push(chunk: Buffer): void {
+    this.#queue.push(chunk);
+  }
+
+  next(): Request | null {
+    const queue = this.#queue;
+    if (queue.length < prefixBytes) return null;
+    if (queue.buffer[queue.start] !== 0)
+      throw refusal('UNIMPLEMENTED', 'compressed gRPC messages are not supported; turn off compression in the client');
+    const length = queue.buffer.readUInt32BE(queue.start + 1);
+    if (length > this.#messageBytesMax)
+      throw new EtcdError(
+        'RESOURCE_EXHAUSTED',
+        `grpc: received message larger than max (${length} vs. ${this.#messageBytesMax})`,
+      );
+    if (queue.length < prefixBytes + length) return null;
+    const start = queue.start + prefixBytes;
+    queue.start = start + length;
+    try {
+      return this.#method.decode(new MessageReader(queue.buffer, start, start + length));
+    } catch (error) {
+      throw refusal('INVALID_ARGUMENT', `invalid ${this.#method.request}: ${(error as Error).message}`);
+    }
+  }
+}
+
+/** A response with its prefix. */
+export function grpcFrame<Response>(method: Pick<Method<never, Response>, 'encode'>, response: Response): Buffer {
+  const frame = method.encode(newWriter().bool(false).fixed32(0), response).finish(true) as Buffer;
+  frame.writeUInt32BE(frame.length - prefixBytes, 1);
+  return frame;
+}
