@@ -49,8 +49,9 @@ export async function buildCompatGoPrograms(programs) {
     const executable = executableOf(program);
     const env = { CGO_ENABLED: '0', GOBIN: dirname(executable) };
     if (!existsSync(executable)) console.log(`Building ${program.name} with Go, which can take minutes…`);
+    const build = program.isGoTest ? ['test', '-c'] : ['build'];
     if (program.module !== undefined)
-      await mustRun([...go, 'build', ...flags, '-o', executable, program.package], {
+      await mustRun([...go, ...build, ...flags, '-o', executable, program.package], {
         env,
         cwd: join(root, program.module),
       });

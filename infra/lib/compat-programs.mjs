@@ -10,6 +10,7 @@ import { cacheDirectory } from './process.mjs';
  * @property {'conda-forge' | 'Go' | 'PyPI'} source
  * @property {string} package
  * @property {string} [module] The directory of the Go module that pins the package. Without it, `go install` fetches the version.
+ * @property {boolean} [isGoTest] The program is the test binary of the package.
  * @property {boolean} [isLibrary] The package is a Python library, which has no executable.
  * @property {boolean} [isQuick] The system tier needs it, so CI installs it.
  */

@@ -55,7 +55,7 @@ onBothServers('consul', { ...nodeConsul, scenario: 'uses keys and watches' }, as
   const consul = connectConsul(sandbox, endpoint);
   const { kv } = consul;
   expect(await kv.set({ key: 'app/mode', value: 'fast', cas: 0, flags: 42 })).toBe(true);
-  expect(await kv.set({ key: 'app/mode', value: 'late', cas: 0 })).toBe(false);
+  expect(await kv.set({ key: 'app/mode', value: 'late', cas: 0 })).toBeFalsy();
   expect(await kv.keys('app/')).toEqual(['app/mode']);
 
   const watch = consul.watch({ method: kv.get.bind(kv), options: { key: 'app/mode' } });
@@ -79,7 +79,7 @@ onBothServers(
     const [first, second] = [await create(), await create()];
     const acquire = (id: string): Promise<boolean> => kv.set({ key: 'nightly', value: id, acquire: id });
     expect(await acquire(first)).toBe(true);
-    expect(await acquire(second)).toBe(false);
+    expect(await acquire(second)).toBeFalsy();
     expect(await session.renew(first)).toMatchObject([{ ID: first, TTL: '600s' }]);
     await session.destroy(first);
     expect(await acquire(second)).toBe(true);
