@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { harvest } from './lib/corpus.ts';
 import { fuzz } from './lib/fuzz.ts';
 import { ofBytes, type Target } from './lib/target.ts';
+import { consulTargets } from './targets-consul.ts';
 import { edgeTargets } from './targets-edges.ts';
 import { replicaTargets } from './targets-replica.ts';
 
@@ -11,7 +12,7 @@ const seed = Number(process.env['FUZZ_SEED'] ?? 1);
 const only = process.env['FUZZ_ONLY'];
 const casesMax = Number(process.env['FUZZ_CASES'] ?? 400);
 
-const targets = [...replicaTargets(harvest()), ...edgeTargets()].filter(
+const targets = [...replicaTargets(harvest()), ...edgeTargets(), ...consulTargets()].filter(
   ({ name }) => only === undefined || name === only,
 );
 const msEach = (seconds * 1_000) / targets.length;

@@ -38,7 +38,7 @@ export class Handler {
 
   #checkOrigin(request: IncomingMessage, response: ServerResponse): void {
     const problem = this.#host.foreignOrigin(request);
-    if (problem !== null) throw new ConsulError(403, `Permission denied: ${problem}`);
+    if (problem !== null) throw new ConsulError(400, `Bad request: ${problem}`);
     const { origin } = request.headers;
     response.setHeader('Vary', 'Origin');
     if (origin === undefined) return;

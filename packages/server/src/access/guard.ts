@@ -98,6 +98,8 @@ function count({ operation }: ClientRequest, caller: Caller, nowMs: () => number
   const meter = caller.meter();
   if (meter === null) return null;
   // Whoever asks too much does not lose its locks for it.
-  const always = neverTooMuch.has(operation.kind);
+  // The response to a renewal in the Consul API describes the session, which takes a read of that one lease.
+  const isOneLease = operation.kind === 'leases' && !operation.prefix && operation.limit === 0;
+  const always = neverTooMuch.has(operation.kind) || isOneLease;
   return meter.enter(meter.countsBytes ? bytesIn(operation) : 0, nowMs(), { always });
 }
