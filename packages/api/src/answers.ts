@@ -2,6 +2,7 @@ import type { NodeId, RegionId } from '@skerry/base';
 import type { ChangesAnswer, CompactAnswer, CompactedAnswer } from './changes.ts';
 import type { ErrorCode } from './errors.ts';
 import type { HistoryAnswer, HistoryStatusAnswer, RangeAnswer } from './history.ts';
+import type { LockRegionsAnswer } from './lock-regions.ts';
 import type { ProgramAnswer } from './program.ts';
 import type { LeasesAnswer } from './leases.ts';
 import type { ValueView } from './value-types.ts';
@@ -67,6 +68,7 @@ export interface VotersAnswer {
 export type Answer =
   | KeyAnswer
   | VotersAnswer
+  | LockRegionsAnswer
   | LeasesAnswer
   | HistoryAnswer
   | RangeAnswer

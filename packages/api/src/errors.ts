@@ -52,6 +52,18 @@ const replicaErrors = {
     retry: 'no',
   },
   LEASE_EXISTS: { text: 'A lease with this ID already exists.', httpStatus: 409, definite: true, retry: 'no' },
+  WRONG_LOCK_REGION: {
+    text: 'Only the lock region of a key accepts its etcd and Consul writes with a condition, lease or session, and changes of its rule.',
+    httpStatus: 409,
+    definite: true,
+    retry: 'no',
+  },
+  PREFIX_LEASED: {
+    text: 'The lock region of a prefix cannot change while a key under it has a lease or session.',
+    httpStatus: 409,
+    definite: true,
+    retry: 'no',
+  },
   IDEMPOTENCY_KEY_REUSED: {
     text: 'The idempotency key was already used for a different write.',
     httpStatus: 422,

@@ -3,6 +3,7 @@ import type { ChangesOperation, CompactOperation } from './changes.ts';
 import type { HistoryOperation, RangeOperation } from './history.ts';
 import type { ProgramOperation } from './program.ts';
 import type { LeaseGrantOperation, LeasesOperation } from './leases.ts';
+import type { LockRegionOperation } from './lock-regions.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
 /**
@@ -198,6 +199,7 @@ export type ControlOperation =
   | { readonly kind: 'historyStatus' }
   /** Turns the region's history on or off, and responds with its status. */
   | { readonly kind: 'setHistory'; readonly enabled: boolean }
+  | LockRegionOperation
   | { readonly kind: 'regions' }
   /** Returns the voting regions, as this region's quorum knows them. */
   | { readonly kind: 'voters' }

@@ -159,6 +159,8 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
     addRegion: (region, urls, options) => client.addRegion(region, urls, options),
     evictRegion: (region, options) => client.evictRegion(region, options),
     votingRegions: (options) => client.voters(options),
+    lockRegions: (options) => client.lockRegions(options),
+    setLockRegion: (prefix, region, options) => client.setLockRegion(prefix, region, options),
     forceVoters: (region, options) => client.forceVoters(region, options),
     replicated: async (options) => noted(await client.replicated(options)),
     splitPartitions: (count, options) => client.splitPartitions(count, options),

@@ -89,6 +89,8 @@ export interface Database {
   addRegion(region: RegionId, urls: readonly string[], options: CallOptions): Promise<void>;
   evictRegion(region: RegionId, options: CallOptions): Promise<void>;
   votingRegions(options: CallOptions): Promise<Voters>;
+  readonly lockRegions: Client['lockRegions'];
+  readonly setLockRegion: Client['setLockRegion'];
   forceVoters(region: RegionId, options: CallOptions & { readonly voting: boolean }): Promise<void>;
   /** Waits until other regions have everything that this region has committed. */
   replicated(options: CallOptions): Promise<ReplicatedResponse>;

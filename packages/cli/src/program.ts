@@ -82,6 +82,10 @@ const listed: Readonly<Record<string, Listed>> = {
     about: 'list, add and evict regions, and show replication lag',
     load: async () => (await import('./commands/region.ts')).regionCommand,
   },
+  'lock-region': {
+    about: 'choose the region in which the etcd and Consul APIs grant the locks under a prefix',
+    load: async () => (await import('./commands/lock-region.ts')).lockRegionCommand,
+  },
   chaos: {
     about: 'inject faults into a running dev cluster',
     load: async () => (await import('./commands/chaos.ts')).chaosCommand,

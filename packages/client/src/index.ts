@@ -46,5 +46,5 @@ export type {
   WriteResponse,
 } from './types.ts';
 export type * from './operations/history-types.ts';
-export type { HistoryStatus, SkippedKey } from '@skerry/protocol';
+export type { HistoryStatus, LockRegionRule, SkippedKey } from '@skerry/protocol';
 export type { AccessTokenSource } from './connection/access-token.ts';

@@ -1,6 +1,7 @@
 import { isClientId, replicaIdMax, type ClientId, type NodeId, type RegionId, type ReplicaId } from '@skerry/base';
 import { changeFields, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
 import { historyAnswers, historyOperations, historyRecords } from './history-layouts.ts';
+import { lockRegionAnswers, lockRegionOperations, lockRegionRule } from './lock-region-layouts.ts';
 import { intervalAnswers, intervalOperations, intervalRecords } from './interval-layouts.ts';
 import {
   added,
@@ -162,6 +163,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     forceVoters: [31, { region: regionName, voting: bool }],
     replicated: [32, {}],
     ...historyOperations,
+    ...lockRegionOperations,
     ...leaseOperations,
     ...intervalOperations,
     ...programOperations,
@@ -331,6 +333,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   ],
   replicated: [21, { replicatedTo: list(regionName), timeout: bool }],
   ...historyAnswers,
+  ...lockRegionAnswers,
   ...leaseAnswers,
   ...intervalAnswers,
   ...programAnswers,
@@ -401,6 +404,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   nodeStatus,
   partitionStatus,
   ...historyRecords,
+  lockRegionRule,
   ...leaseRecords,
   ...intervalRecords,
   ...programRecords,

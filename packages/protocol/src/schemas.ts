@@ -193,6 +193,8 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('evictRegion'), region }),
   z.strictObject({ kind: z.literal('splitPartitions'), count: positive }),
   z.strictObject({ kind: z.literal('voters') }),
+  z.strictObject({ kind: z.literal('lockRegions') }),
+  z.strictObject({ kind: z.literal('setLockRegion'), prefix: key, region: region.nullable() }),
   z.strictObject({ kind: z.literal('forceVoters'), region, voting: z.boolean() }),
   z.strictObject({ kind: z.literal('replicated') }),
   z.strictObject({
@@ -396,6 +398,17 @@ const answer = z.discriminatedUnion('kind', [
     pending: text.nullable(),
   }),
   z.strictObject({ kind: z.literal('replicated'), replicatedTo: z.array(region), timeout: z.boolean() }),
+  z.strictObject({
+    kind: z.literal('lockRegions'),
+    rules: z.array(
+      z.strictObject({
+        prefix: text,
+        region: region.nullable(),
+        acceptedIn: z.array(region),
+        pending: text.nullable(),
+      }),
+    ),
+  }),
   z.strictObject({ kind: z.literal('done') }),
   z.strictObject({ kind: z.literal('error'), code, detail: text, ticket }),
   z.strictObject({

@@ -129,8 +129,16 @@ export async function startServer(
       const isSoleVoter = order === 'soleSurvivor';
       const restored = order === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
       const options = replicaOptions({ ...config, bootstrap: founders }, storage, urls);
+      const hasFrontEnd = config.etcdPort !== null || config.consulPort !== null;
       const replica = make(
-        { ...options, history: config.history, isSoleVoter, isNewRegion: order === 'newRegion', ...restored },
+        {
+          ...options,
+          history: config.history,
+          hasFrontEnd,
+          isSoleVoter,
+          isNewRegion: order === 'newRegion',
+          ...restored,
+        },
         storage,
       );
       early.server = server;

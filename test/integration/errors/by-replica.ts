@@ -235,6 +235,19 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
   ],
+  PREFIX_LEASED: [
+    {
+      what: 'removing a lock-region rule while a key under it has a lease',
+      provoke: async (node) => {
+        const rule = { kind: 'setLockRegion', prefix: 'held/' } as const;
+        await ask(node, { ...rule, region: 'any' as never });
+        await ask(node, { ...grant, lease: 'holder' });
+        await ask(node, { ...set, key: 'held/k', lease: 'holder' });
+        return codeOf(node, { ...rule, region: null });
+      },
+      counted,
+    },
+  ],
   RECEIPT_UNKNOWN: [
     {
       what: 'no receipt at all',

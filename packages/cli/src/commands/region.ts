@@ -21,6 +21,7 @@ import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
 import { evictionPreview } from '../regions/eviction.ts';
 import { behind, seconds, unconfirmedWrites } from '../regions/figures.ts';
+import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
 import { notUp } from '../regions/not-up.ts';
 import { askOwnRegion } from '../regions/own-region.ts';
 import { forceWarning, reportVoterChange, voterCell, votersOf } from '../regions/voters.ts';
@@ -106,6 +107,7 @@ function addCommand(context: CliContext): Command {
     async (session, flags, [name = '']) => {
       if (flags.peer === undefined) await requireNats(session, { flags, asking: askingOf(context, session) });
       await session.db.addRegion(nameOf(name), flags.peer ?? [], callOptions(flags, session.terminal));
+      await warnOfMissingLockRegion(session);
       return changeVoters(session, flags, { region: nameOf(name), voting: true });
     },
   );

@@ -25,6 +25,7 @@ import {
   type DevRegion,
 } from './layout.ts';
 import { killLeftovers } from './leftovers.ts';
+import { assignDefaultLockRegion } from './lock-region.ts';
 import type { Bounds } from './scaler.ts';
 import { firstCommands } from './first-commands.ts';
 import { Growth } from './growth.ts';
@@ -127,6 +128,13 @@ export async function runDev(
       timeoutMs: readyTimeoutMs,
       signal: terminal.interrupted,
     }).finally(() => spinner.end());
+    if (options.etcd === true || options.consul === true) {
+      const problem = await assignDefaultLockRegion(regions[0] as DevRegion, {
+        credentials,
+        signal: terminal.interrupted,
+      });
+      if (problem !== null) terminal.err(`Warning: etcd and Consul locks have no lock region yet: ${problem}\n`);
+    }
     terminal.out(options.json ? formatJson(readyReport(regions)) : nodeTable(regions, options));
     if (options.open === true) openInBrowser(consoleUrl(regions), (problem) => terminal.err(problem));
     if (options.scale !== undefined)

@@ -30,6 +30,8 @@ export interface Script {
   /** Absent: the node runs 0.2. */
   readonly voters?: Pick<Awaited<ReturnType<Database['votingRegions']>>, 'version' | 'voters' | 'pending'>;
   readonly regions?: readonly RegionStatus[];
+  /** Absent: the node runs 0.2. */
+  readonly lockRegions?: Awaited<ReturnType<Database['lockRegions']>>;
 }
 
 /** A `Map` with the face of a cluster; remembers each call with its options. */
@@ -253,6 +255,18 @@ export class MemoryDatabase implements Database {
 
   forceVoters(region: string, { voting }: { readonly voting: boolean }): Promise<void> {
     this.#record('forceVoters', region, voting);
+    return Promise.resolve();
+  }
+
+  lockRegions(): ReturnType<Database['lockRegions']> {
+    const { lockRegions } = this.#script;
+    return lockRegions === undefined
+      ? Promise.reject(new SkerryError({ code: 'UPGRADE_FIRST' }))
+      : Promise.resolve(lockRegions);
+  }
+
+  setLockRegion(prefix: string, region: string | null): Promise<void> {
+    this.#record('setLockRegion', prefix, region);
     return Promise.resolve();
   }
 

@@ -15,6 +15,8 @@ export function refusalOfFeatures(
     return { code: 'UPGRADE_FIRST', detail: `regions requires version 0.3 on ${url}` };
   if (!features.has(historyFeature) && historyOperations.has(operation.kind))
     return { code: 'UPGRADE_FIRST', detail: `history requires version 0.3 on ${url}` };
+  if (!features.has(historyFeature) && (operation.kind === 'lockRegions' || operation.kind === 'setLockRegion'))
+    return { code: 'UPGRADE_FIRST', detail: `lock regions require version 0.3 on ${url}` };
   return null;
 }
 

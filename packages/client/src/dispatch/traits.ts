@@ -44,6 +44,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'status':
     case 'regions':
     case 'voters':
+    case 'lockRegions':
       return other;
     case 'leases':
       return { ...other, patient: operation.waitAbove !== undefined };
@@ -67,6 +68,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'addRegion':
     case 'evictRegion':
     case 'forceVoters':
+    case 'setLockRegion':
       return { ...other, repeatable: false, patient: true };
     case 'program':
       return programWrites(operation.steps) ? writeTraits(0, true, other.bytes) : readTraits(0, operation.consistent);

@@ -22,6 +22,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'program':
     case 'historyStatus':
     case 'setHistory':
+    case 'setLockRegion':
       return true;
     case 'set':
       return typeof operation.lease === 'string' || (operation.consistent && !failover);
@@ -39,6 +40,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'replicated':
     case 'conflicts':
     case 'purge':
+    case 'lockRegions':
     case 'watch':
       return !failover;
     case 'status':
@@ -71,4 +73,5 @@ const staysInRegion: ReadonlySet<string> = new Set([
   'compact',
   'program',
   'setHistory',
+  'setLockRegion',
 ]);

@@ -1,5 +1,12 @@
 import type { RegionId, NodeId } from '@skerry/base';
-import type { ControlOperation, MemberSpec, NodeStatus, Operation, RegionStatus } from '@skerry/protocol';
+import type {
+  ControlOperation,
+  LockRegionRule,
+  MemberSpec,
+  NodeStatus,
+  Operation,
+  RegionStatus,
+} from '@skerry/protocol';
 import { answerOf } from '../answers.ts';
 import { TypedValues } from '../crdts/typed-values.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
@@ -90,6 +97,20 @@ export abstract class ClusterCalls extends TypedValues {
    */
   async evictRegion(region: string, options: CallOptions = {}): Promise<void> {
     answerOf(await this.ask({ kind: 'evictRegion', region: region as RegionId }, options), 'done');
+  }
+
+  /** Returns the rules that name the region in which the etcd and Consul APIs grant locks, and whether each is in effect. */
+  async lockRegions(options: CallOptions = {}): Promise<readonly LockRegionRule[]> {
+    return answerOf(await this.ask({ kind: 'lockRegions' }, options), 'lockRegions').rules;
+  }
+
+  /**
+   * Assigns the keys under `prefix` to a lock region or to `'any'`, or removes the rule if `region` is null. It resolves when
+   * the home region has stored the change, and {@link lockRegions} shows when that is in effect. The client does not retry
+   * this call, but repeating it is safe.
+   */
+  async setLockRegion(prefix: string, region: string | null, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.ask({ kind: 'setLockRegion', prefix, region: region as RegionId | null }, options), 'done');
   }
 
   /** Doubles the partitions until the home region has `count`, then resolves. Other regions follow automatically. */

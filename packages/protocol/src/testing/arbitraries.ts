@@ -164,6 +164,8 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('evictRegion'), region }),
   fc.record({ kind: kind('splitPartitions'), count: positive }),
   fc.record({ kind: kind('voters') }),
+  fc.record({ kind: kind('lockRegions') }),
+  fc.record({ kind: kind('setLockRegion'), prefix: text, region: nullable(region) }),
   fc.record({ kind: kind('forceVoters'), region, voting: fc.boolean() }),
   fc.record({ kind: kind('replicated') }),
   record({ kind: kind('history'), ...historyQuery }, { sinceMs: uint, before: text }),
@@ -350,6 +352,10 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
   }),
   fc.record({ kind: kind('range'), entries: few(pastValue), next: nullable(text), timeout: fc.boolean() }),
   fc.record({ kind: kind('historyStatus'), partitions: few(historyStatus) }),
+  fc.record({
+    kind: kind('lockRegions'),
+    rules: few(fc.record({ prefix: text, region: nullable(region), acceptedIn: few(region), pending: nullable(text) })),
+  }),
   fc.record({ kind: kind('replicated'), replicatedTo: few(region), timeout: fc.boolean() }),
   fc.record({
     kind: kind('voters'),

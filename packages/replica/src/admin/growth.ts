@@ -3,12 +3,14 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame } from '../regions/link-message.ts';
 import { features, featuresLog, splitFeature } from '../state/features.ts';
+import { peersOf } from '../state/lock-regions/stored.ts';
 import { numberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Admin } from './admin.ts';
 import { Gauge } from './gauge.ts';
+import { frontEndIn } from './lock-regions.ts';
 
 const againMs = 500;
 
@@ -91,6 +93,12 @@ export class Growth {
       return {
         code: 'BAD_REQUEST',
         detail: `the cluster already has ${wanted} partitions, and partitions cannot be merged`,
+      };
+    const frontEnd = wanted === 1 ? frontEndIn([state.regions.own, ...peersOf(state)], this.#first) : null;
+    if (frontEnd !== null)
+      return {
+        code: 'BAD_REQUEST',
+        detail: `${frontEnd} serves the etcd or Consul API, which requires one partition in every region. To split, first restart every such node without etcdPort and consulPort`,
       };
     const regionCount = state.header.regions.size + 1;
     const max = partitionCountMax(slices.roots, regionCount);

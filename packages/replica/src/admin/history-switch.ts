@@ -1,13 +1,15 @@
 import type { Answer } from '@skerry/api';
+import type { Partition } from '../partition.ts';
 import type { Asking } from '../turn/asking.ts';
-import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Admin } from './admin.ts';
+import { frontEndIn } from './lock-regions.ts';
 
 const pollMs = 20;
 
 export interface HistorySwitchParts {
-  readonly turn: Turn;
+  /** Partition 0. */
+  readonly first: Partition;
   readonly admin: Admin;
   /** Reads the status of every partition's history, consistently. */
   readonly status: (asking: Asking) => void;
@@ -15,10 +17,17 @@ export interface HistorySwitchParts {
 
 /** Switches history on or off in partition 0, which the others follow, and responds with the status once all of them have. */
 export function switchHistory(
-  { turn, admin, status }: HistorySwitchParts,
+  { first, admin, status }: HistorySwitchParts,
   isEnabled: boolean,
   { timeoutMs, asking }: { readonly timeoutMs: number | null; readonly asking: Asking },
 ): Refusal | null {
+  const { turn } = first;
+  const frontEnd = isEnabled ? null : frontEndIn([turn.options.region], first);
+  if (frontEnd !== null)
+    return {
+      code: 'BAD_REQUEST',
+      detail: `${frontEnd} serves the etcd or Consul API, which requires history. First restart every such node without etcdPort and consulPort`,
+    };
   if (isEnabled && !turn.mayUseHistory)
     return { code: 'UPGRADE_FIRST', detail: 'history requires version 0.3 on every node of this region' };
   let reached: Answer | null = null;

@@ -5,7 +5,7 @@ import type { Places } from '../placement/places.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { DirectoryEntry, Seen } from '../turn/replica-api.ts';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
-import type { ControlOperation, RegionStatus } from '@skerry/api';
+import type { ControlOperation, LockRegionOperation, RegionStatus } from '@skerry/api';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
@@ -16,6 +16,7 @@ import { Synchronization } from './synchronization.ts';
 import { compareStamps } from '@skerry/crdt';
 import type { Admin } from './admin.ts';
 import type { Growth } from './growth.ts';
+import { LockRegions } from './lock-regions.ts';
 
 type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;
 
@@ -39,6 +40,7 @@ export class RegionDirectory {
   readonly #places: Places;
   readonly #admin: Admin;
   readonly #growth: Growth;
+  readonly #lockRegions: LockRegions;
   /** What others had applied of partitions that are not here when they answered, by partition. */
   readonly #elsewhere: Map<PartitionId, Map<ReplicaId, number>> = new Map();
   #isDue = true;
@@ -51,6 +53,7 @@ export class RegionDirectory {
   constructor(turn: Turn, { partitions, places, admin, growth }: RegionDirectoryParts) {
     this.#admin = admin;
     this.#growth = growth;
+    this.#lockRegions = new LockRegions(turn, partitions, admin);
     this.#turn = turn;
     this.#partitions = partitions;
     this.#places = places;
@@ -68,6 +71,7 @@ export class RegionDirectory {
   tick(): void {
     this.progress.tick();
     this.synchronization.tick();
+    this.#lockRegions.tick();
     const { monoMs } = this.#turn.now;
     if (this.#partitions.some((partition) => this.#reachesLeaderOf(partition))) this.#leaderAtMs = monoMs;
     const isStranded = monoMs - this.#leaderAtMs > strandedMs;
@@ -170,7 +174,9 @@ export class RegionDirectory {
     this.#partitionOf(partition)?.links.published(origin, last);
   }
 
-  request(operation: RegionOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
+  request(operation: RegionOperation | LockRegionOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
+    if (operation.kind === 'lockRegions' || operation.kind === 'setLockRegion')
+      return this.#lockRegions.request(operation, timeoutMs, asking);
     if (operation.kind === 'regions') {
       asking.answer({ kind: 'regions', regions: this.status() });
       return null;

@@ -87,6 +87,8 @@ export function scopeOf(
     case 'changeMembers':
     case 'splitPartitions':
     case 'setHistory':
+    case 'lockRegions':
+    case 'setLockRegion':
       return [];
     default:
       return [slices.partitionOf(operation.key)];

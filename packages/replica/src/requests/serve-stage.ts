@@ -123,14 +123,20 @@ export class ServeStage {
       case 'regions':
       case 'addRegion':
       case 'evictRegion':
+      case 'lockRegions':
+      case 'setLockRegion':
         return regions.request(operation, timeoutMs, open.asking());
       case 'splitPartitions':
         return growth.request(operation.count, timeoutMs, open.asking());
       case 'setHistory':
-        return switchHistory({ turn: this.#turn, admin, status: this.#historyStatus }, operation.enabled, {
-          timeoutMs,
-          asking: open.asking(),
-        });
+        return switchHistory(
+          { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus },
+          operation.enabled,
+          {
+            timeoutMs,
+            asking: open.asking(),
+          },
+        );
       case 'transferLeadership':
       case 'changeMembers':
         return admin.request(operation, timeoutMs, open.asking());

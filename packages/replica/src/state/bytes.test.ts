@@ -252,6 +252,12 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     { kind: 'purge', id, key: 'k' },
     { kind: 'purge', id: { ...id, note: { author: 'ann', message: null } }, key: 'k' },
   ],
+  lockRegionSet: [
+    { kind: 'lockRegionSet', id, prefix: 'a/', region: regionId('r1') },
+    { kind: 'lockRegionSet', id, prefix: '', region: null },
+  ],
+  lockRegionStep: [{ kind: 'lockRegionStep', id }],
+  frontEndSet: [{ kind: 'frontEndSet', id, node: nodeId('n1'), isServing: true }],
   historySwitch: [{ kind: 'historySwitch', generation: 2, isEnabled: true, bytesMax: 300 }],
   historyUpkeep: [{ kind: 'historyUpkeep', ageMs: 1_000, bytesMax: 300 }],
   adoptPurges: [{ kind: 'adoptPurges', purges: [{ key: 'k', below: stamp(3) }] }],
@@ -273,6 +279,7 @@ const results: readonly CommandResult[] = [
   { kind: 'error', code: 'SEQUENCE_ANSWERED' },
   { kind: 'error', code: 'LIMIT_EXCEEDED' },
   { kind: 'error', code: 'TXN_TOO_LARGE' },
+  { kind: 'rejected', code: 'PREFIX_LEASED', detail: 'why' },
   { kind: 'promoted', stamp: stamp(1), dot: dot(3) },
   { kind: 'updated', stamp: stamp(1), value: null },
 ];

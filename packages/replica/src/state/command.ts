@@ -5,6 +5,7 @@ import { exchange, type ExchangeCommand } from './commands/exchange.ts';
 import { expiry, type ExpireCommand } from './commands/expire.ts';
 import { history, purges, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
 import { leases, type LeaseCommand } from './commands/leases.ts';
+import { lockRegions, type LockRegionCommand } from './commands/lock-regions.ts';
 import { members, type MemberCommand } from './commands/members.ts';
 import { placement, type PlacementCommand } from './commands/placement.ts';
 import { promotions, type PromoteCommand } from './commands/promote.ts';
@@ -20,7 +21,7 @@ import { planOf, readFields, writeFields, type Plan } from './record.ts';
 export type { CommandId } from './command-id.ts';
 
 /** Writes of clients, which take effect once. */
-export type AnsweredCommand = WriteCommand | TxnCommand | LeaseCommand | PurgeCommand;
+export type AnsweredCommand = WriteCommand | TxnCommand | LeaseCommand | LockRegionCommand | PurgeCommand;
 type ChangingCommand =
   | PromoteCommand
   | ExpireCommand
@@ -50,6 +51,7 @@ const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
   ...spanning,
   ...splits,
   ...purges,
+  ...lockRegions,
   ...history,
 };
 

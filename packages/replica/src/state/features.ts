@@ -28,6 +28,7 @@ export const features: readonly string[] = [
   'idempotency',
   'revisions',
   'flags',
+  'lockRegions',
 ];
 
 /** A partition that uses it has, or has had, a history (see `history/`), and commands can carry an author and a message. */
@@ -35,6 +36,9 @@ export const revisionsFeature = 'revisions';
 
 /** Registers can have flags, in every region. */
 export const flagsFeature = 'flags';
+
+/** A partition that uses it has the commands of `lock-regions/` in its log. Other regions see only ordinary writes. */
+export const lockRegionsFeature = 'lockRegions';
 
 /** The IDs of commands and pending writes can carry an idempotency key. Other regions never see it. */
 export const idempotencyFeature = 'idempotency';

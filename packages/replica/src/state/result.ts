@@ -35,6 +35,7 @@ export type CommandResult =
   | { readonly kind: 'declined'; readonly stamp: Stamp | null; readonly value: Value | null }
   /** `revision` is the latest one. A compaction is refused if its revision is `compacted` already, or lies in the `future`. */
   | { readonly kind: 'compact'; readonly verdict: 'applied' | 'compacted' | 'future'; readonly revision: number }
+  | Rejection
   /** The idempotency key belongs to a different write. */
   | { readonly kind: 'keyReused' }
   /** The fence was first. */
@@ -42,6 +43,21 @@ export type CommandResult =
   | { readonly kind: 'error'; readonly code: CommandErrorCode }
   /** A quorum-less write was promoted; its receipt says the rest. */
   | { readonly kind: 'promoted'; readonly stamp: Stamp | null; readonly dot: Dot };
+
+/** An error whose message depends on the state. The command has changed nothing. */
+export interface Rejection {
+  readonly kind: 'rejected';
+  readonly code: (typeof rejectionCodes)[number];
+  readonly detail: string;
+}
+/** Stored by their places. */
+const rejectionCodes = [
+  'WRONG_LOCK_REGION',
+  'PREFIX_LEASED',
+  'BAD_REQUEST',
+  'REGION_UNKNOWN',
+  'LIMIT_EXCEEDED',
+] as const;
 
 /** Of a transaction that read much and wrote nothing: a retry reads anew, so nobody keeps what the first one found. */
 export type PassingResult = Extract<CommandResult, { readonly kind: 'txn' }> & { readonly isPassing: true };
@@ -105,6 +121,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
   keyReused: [20, {}],
+  rejected: [30, { code: oneOf('error code', rejectionCodes), detail: text }],
   leaseAt: [60, { ttlMs: count, revision: count }],
   compact: [21, { verdict: oneOf('verdict', ['applied', 'compacted', 'future']), revision: count }],
 });
@@ -124,7 +141,7 @@ export function readBytes(result: CommandResult): number {
 
 /** True for results of some tens of bytes, whatever they tell of. */
 export function isSmallResult({ kind }: CommandResult): boolean {
-  return kind !== 'refused' && kind !== 'txn' && kind !== 'updated' && kind !== 'declined';
+  return kind !== 'refused' && kind !== 'rejected' && kind !== 'txn' && kind !== 'updated' && kind !== 'declined';
 }
 
 export function decodeResult(bytes: Uint8Array): CommandResult | KeyedResult {

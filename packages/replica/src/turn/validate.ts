@@ -79,6 +79,8 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
           ? null
           : { code: 'KEY_NOT_UTF8', detail: 'prefix contains a lone surrogate' };
       return refusalOfKey(operation.key, limits);
+    case 'setLockRegion':
+      return operation.prefix === '' ? null : refusalOfKey(operation.prefix, limits);
     case 'changeMembers':
       return badRequest(membersProblem(operation));
     case 'addRegion':

@@ -107,6 +107,8 @@ export function writeAnswer(operation: WriteOperation['kind'] | 'resolve', ticke
       );
     case 'compact':
       return compactAnswer(end);
+    case 'rejected':
+      return errorAnswer(end.code, end.detail);
     case 'keyReused':
       return keyReused;
     case 'undecided':

@@ -84,6 +84,8 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     case 'purge':
     case 'compact':
       return named(request, rights, [['write', operation.key]]);
+    case 'lockRegions':
+      return pass(request, showLockRegions);
     case 'receipt':
     case 'resolve':
       return { kind: 'pass', request, show: showOutcome };
@@ -100,6 +102,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     case 'forceVoters':
     case 'splitPartitions':
     case 'setHistory':
+    case 'setLockRegion':
       if (rights.mayOperate) return { kind: 'pass', request, show: null };
       return { kind: 'refuse', why: needsOperate };
   }
@@ -141,6 +144,7 @@ const administration: ReadonlySet<Operation['kind']> = new Set([
   'forceVoters',
   'splitPartitions',
   'setHistory',
+  'setLockRegion',
 ]);
 
 export function isAdministration({ kind }: Operation): boolean {
@@ -183,6 +187,14 @@ const showReadable: Show = (answer, rights) => {
   const isReadable = ({ key }: { readonly key: string }): boolean => rights.may('read', key);
   if (answer.kind === 'history') return { ...answer, entries: answer.entries.filter(isReadable) };
   return answer.kind === 'conflicts' ? { ...answer, entries: answer.entries.filter(isReadable) } : answer;
+};
+
+/** A prefix is part of key names, so a caller sees only the rules that concern keys which it may use. */
+const showLockRegions: Show = (answer, rights) => {
+  if (answer.kind !== 'lockRegions' || rights.mayOperate) return answer;
+  const concerns = (prefix: string): boolean =>
+    [...rights.under('read', prefix), ...rights.under('write', prefix)].length > 0;
+  return { ...answer, rules: answer.rules.filter(({ prefix }) => concerns(prefix)) };
 };
 
 /** In `next` of a page, behind all keys of the system: the next page begins with the prefix that follows. No key looks so. */

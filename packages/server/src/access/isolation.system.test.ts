@@ -133,6 +133,8 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
   status: [['status', { kind: 'status' }]],
   regions: [['regions', { kind: 'regions' }]],
   voters: [['voters', { kind: 'voters' }]],
+  lockRegions: [['lockRegions', { kind: 'lockRegions' }]],
+  setLockRegion: [['FORBIDDEN', { kind: 'setLockRegion', prefix: 'shop/', region: regionId('any') }]],
   replicated: [['replicated', { kind: 'replicated' }]],
   forceVoters: [['FORBIDDEN', { kind: 'forceVoters', region: regionId('south'), voting: false }]],
   transferLeadership: [['FORBIDDEN', { kind: 'transferLeadership', partition: null, to: null }]],

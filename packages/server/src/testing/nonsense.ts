@@ -229,6 +229,8 @@ export class Nonsense {
       status: () => ({}),
       regions: () => ({}),
       voters: () => ({}),
+      lockRegions: () => ({}),
+      setLockRegion: () => ({ prefix: prefix(), region: this.#pick(null, 'any' as never, someRegion()) }),
       replicated: () => ({}),
       forceVoters: () => ({ region: someRegion(), voting: this.#pick(true, false) }),
       transferLeadership: () => ({ partition: this.#pick(null, partition()), to: this.#pick(null, node()) }),

@@ -1,0 +1,140 @@
+import type { NodeId, RegionId } from '@skerry/base';
+import type { Answer, LockRegionOperation } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import { needsOnePartition, type LockRegionCommand } from '../state/commands/lock-regions.ts';
+import { features, featuresOfEveryNode, lockRegionsFeature } from '../state/features.ts';
+import { lockRegionRules } from '../state/lock-regions/status.ts';
+import { frontEndsOf, isLockStateDue, peersOf, readLockState } from '../state/lock-regions/stored.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../turn/validate.ts';
+import { errorAnswer, writeAnswer } from '../writes/answers.ts';
+import { OnBehalf } from '../writes/on-behalf.ts';
+import { ownClient } from '../writes/own-client.ts';
+import type { WriteEnd } from '../writes/waiting-writes.ts';
+import type { Admin } from './admin.ts';
+
+const lookEveryMs = 200;
+/** A command of the node itself is derived again if it has not been applied by then. */
+const upkeepTimeoutMs = 2_000;
+
+/** A node's part in lock regions: the operator's requests, the leader's steps, and the record of which nodes have a front end. */
+export class LockRegions {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  readonly #admin: Admin;
+  #lookedMs = Number.NEGATIVE_INFINITY;
+  /** The applied index at which the leader last found no step to take. */
+  #idleAt = -1;
+  #isWriting = false;
+
+  constructor(turn: Turn, partitions: readonly Partition[], admin: Admin) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+    this.#admin = admin;
+  }
+
+  tick(): void {
+    const { now } = this.#turn;
+    if (this.#isWriting || now.monoMs - this.#lookedMs < lookEveryMs || !this.#isWhole) return;
+    this.#lookedMs = now.monoMs;
+    const { canPropose, writes } = this.#first;
+    if (!canPropose || !this.#turn.regionKnows(lockRegionsFeature)) return;
+    const frontEnd = this.#frontEndChange();
+    if (frontEnd !== null) this.#upkeep({ kind: 'frontEndSet', id: writes.ownIds.next(), ...frontEnd });
+    else if (this.#isStepDue()) this.#upkeep({ kind: 'lockRegionStep', id: writes.ownIds.next() });
+  }
+
+  request(operation: LockRegionOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
+    if (operation.kind === 'lockRegions') {
+      this.#list(timeoutMs, asking);
+      return null;
+    }
+    if (!this.#isWhole) return needsOnePartition;
+    const outdated = this.#outdatedRegion();
+    if (outdated !== null)
+      return { code: 'UPGRADE_FIRST', detail: `lock regions require version 0.3 on every node of ${outdated}` };
+    // The shared IDs keep no results, so a request gets a session of its own.
+    const id = { client: ownClient(this.#turn), sequence: 1, answeredBelow: 0 };
+    const command = { kind: 'lockRegionSet', id, prefix: operation.prefix, region: operation.region } as const;
+    const asker = new OnBehalf(asking.isOpen, (end) => asking.answer(answerOf(end)));
+    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs, asker });
+    return null;
+  }
+
+  get #first(): Partition {
+    return this.#partitions[0] as Partition;
+  }
+
+  /** The cluster has one partition, and no split has begun. */
+  get #isWhole(): boolean {
+    return this.#turn.slices.count === 1 && this.#first.state.header.split.modulus === 0;
+  }
+
+  #list(timeoutMs: number | null, { isOpen, answer }: Asking): void {
+    const serve = (): void =>
+      answer({ kind: 'lockRegions', rules: this.#isWhole ? lockRegionRules(readLockState(this.#first.state)) : [] });
+    this.#first.linearize({ isOpen, serve });
+    if (timeoutMs !== null)
+      this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
+        answer(errorAnswer('NO_LEADER', 'the region has no quorum')),
+      );
+  }
+
+  /** A region that is known to have a node of 0.2, which could never confirm a rule. A region that has not connected yet may. */
+  #outdatedRegion(): string | null {
+    const { knownFeatures, options } = this.#turn;
+    if (!this.#turn.regionKnows(lockRegionsFeature)) return options.region;
+    const needed = features.indexOf(lockRegionsFeature) + 1;
+    const counts = peersOf(this.#first.state).map((region) => ({ region, count: knownFeatures.ofRegion(region) }));
+    return counts.find(({ count }) => count >= featuresOfEveryNode.length && count < needed)?.region ?? null;
+  }
+
+  #isStepDue(): boolean {
+    const { isLeader, state, links } = this.#first;
+    if (!isLeader || state.applied === this.#idleAt || links.exchange.isRunning) return false;
+    if (isLockStateDue(readLockState(state))) return true;
+    this.#idleAt = state.applied;
+    return false;
+  }
+
+  /** Each node corrects its own entry, and the leader drops those of former members. */
+  #frontEndChange(): { readonly node: NodeId; readonly isServing: boolean } | null {
+    const { state, isLeader } = this.#first;
+    const { node: own, region, hasFrontEnd = false } = this.#turn.options;
+    const members = this.#admin.members.map(({ node }) => node);
+    if (!members.includes(own)) return null;
+    const listed = frontEndsOf(state, region);
+    if (listed.includes(own) !== hasFrontEnd) return { node: own, isServing: hasFrontEnd };
+    const former = isLeader ? listed.find((node) => !members.includes(node)) : undefined;
+    return former === undefined ? null : { node: former, isServing: false };
+  }
+
+  #upkeep(command: LockRegionCommand): void {
+    this.#isWriting = true;
+    const asker = { open: true, tell: (): void => void (this.#isWriting = false) };
+    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs: upkeepTimeoutMs, asker });
+  }
+}
+
+/** The first of `regions` in which a node serves the etcd or Consul API, for a message; null: there is none. */
+export function frontEndIn(regions: readonly RegionId[], { state, turn }: Partition): string | null {
+  const { node: own, region: ownRegion, hasFrontEnd } = turn.options;
+  if (hasFrontEnd === true) return `node ${own} of ${ownRegion}`;
+  const found = regions.flatMap((region) => frontEndsOf(state, region).map((node) => `node ${node} of ${region}`));
+  return found[0] ?? null;
+}
+
+function answerOf(end: WriteEnd): Answer {
+  switch (end.kind) {
+    case 'applied':
+      return { kind: 'done' };
+    case 'timedOut':
+    case 'notApplied':
+      return errorAnswer('NO_LEADER', 'the region has no quorum, so the rule was not changed');
+    case 'undecided':
+      return errorAnswer('NO_LEADER', 'the operation timed out, but may still take effect');
+    default:
+      return writeAnswer('set', '', end);
+  }
+}

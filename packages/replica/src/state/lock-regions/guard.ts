@@ -1,0 +1,62 @@
+import { compareText } from '@skerry/base';
+import { anyRegion, prefixEnd, type KeyInterval } from '@skerry/api';
+import type { Machine } from '../machine.ts';
+import type { Rejection } from '../result.ts';
+import { claimOn, isAccepting, lockRegionOf, mergeRules, ruleFor, type LockRecord, type LockRule } from './record.ts';
+import { otherRecords, ownRecord, peersOf } from './stored.ts';
+
+/** Why this region must not apply a guarded write to these keys; null: it may. Call it when the write is applied. */
+export function refusalOfGuardedWrite(machine: Machine, intervals: readonly KeyInterval[]): Rejection | null {
+  if (intervals.length === 0 || machine.header.regions.size === 0) return null;
+  const own = ownRecord(machine) ?? { rules: [] };
+  const keys = intervals.flatMap((interval) => samplesOf(interval, own.rules));
+  const unclaimed = keys.filter((key) => !isAccepting(claimOn(own, key)));
+  if (unclaimed.length === 0) return null;
+  const others = otherRecords(machine);
+  const rules = mergeRules([own.rules, ...others.map((other) => other.rules)]);
+  const isAlone = peersOf(machine).length === 0;
+  const key = unclaimed.find((one) => !isAlone || lockRegionOf(rules, one) !== null);
+  if (key === undefined) return null;
+  return { kind: 'rejected', code: 'WRONG_LOCK_REGION', detail: explain(machine, key, { rules, others }) };
+}
+
+/** One key from each stretch of the interval in which the longest matching prefix does not change. */
+function samplesOf({ key, end }: KeyInterval, rules: readonly LockRule[]): string[] {
+  if (end === undefined) return [key];
+  const isBeforeEnd = (one: string): boolean => end === '' || compareText(one, end) < 0;
+  const borders = rules.flatMap(({ prefix }) => [prefix, prefixEnd(prefix) ?? prefix]);
+  return [key, ...borders.filter((border) => compareText(border, key) > 0)].filter(isBeforeEnd);
+}
+
+function explain(
+  machine: Machine,
+  key: string,
+  { rules, others }: { readonly rules: readonly LockRule[]; readonly others: readonly LockRecord[] },
+): string {
+  const { own } = machine.regions;
+  const rule = ruleFor(rules, key);
+  const rejected = `${own} rejects conditions, leases and sessions on the key ${JSON.stringify(key)}`;
+  if (rule?.region == null)
+    return `${rejected}, because the key has no lock region. To assign one, run: ${setCommand(directoryOf(key), own)}`;
+  const { prefix, region } = rule;
+  if (region === own || region === anyRegion) {
+    const peers = peersOf(machine);
+    const holder = others.find((other) => peers.includes(other.region) && claimOn(other, key) === 'exclusive');
+    const current = holder === undefined ? '' : `is still ${holder.region}, and `;
+    return `${rejected} for now: its lock region ${current}will be ${region} once the rule is in effect. To see what it waits for, run: skerry lock-region ls`;
+  }
+  const command = setCommand(prefix, own);
+  return machine.header.regions.get(region)?.evicted === true
+    ? `${rejected}, because its lock region is ${region}, which is evicted. To reassign the prefix, run: ${command}`
+    : `${rejected}, because its lock region is ${region}. Send the request there, or move the prefix: ${command} --home ${region}`;
+}
+
+/** The key up to its last slash, or all of it if it has none. */
+function directoryOf(key: string): string {
+  return key.slice(0, key.lastIndexOf('/') + 1) || key;
+}
+
+function setCommand(prefix: string, region: string): string {
+  const isPlain = /^[\w./][\w./-]*$/.test(prefix);
+  return `skerry lock-region set ${isPlain ? prefix : `'${prefix.replaceAll("'", String.raw`'\''`)}'`} ${region}`;
+}

@@ -1,0 +1,76 @@
+import type { RegionId } from '@skerry/base';
+import { prefixEnd } from '@skerry/api';
+import { leasedBy } from '../leases/lease-mark.ts';
+import type { Machine } from '../machine.ts';
+import { isGone } from '../regions/ended-logs.ts';
+import { bytesToDecode, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
+
+/** The most records that one command reads from the index of leased keys, and again from the keys themselves. */
+export const leaseScanMax = 20_000;
+
+/** The names that the etcd and Consul front ends give to their leases. */
+const frontEndLease = /^(?:etcd|consul)\./;
+
+/** A leased key, or `unknown` if there are too many keys to rule one out. */
+export type LeasedKey = { readonly key: string } | 'unknown' | null;
+
+interface Keys {
+  readonly prefix: string;
+  readonly includes: (key: string) => boolean;
+}
+
+/** Finds leased keys under prefixes, for one command and with a bounded amount of work. */
+export class LeasedKeys {
+  readonly #machine: Machine;
+  /** This region's leased keys; null: there are too many; undefined: they have not been read. */
+  #index: readonly { readonly key: string; readonly lease: string }[] | null | undefined;
+  #recordsLeft = leaseScanMax;
+
+  constructor(machine: Machine) {
+    this.#machine = machine;
+  }
+
+  /** A key that is attached to a lease of this region. */
+  local(kind: 'all' | 'frontEnd', keys: Keys): LeasedKey {
+    const counts = (lease: string | null): boolean => lease !== null && (kind === 'all' || frontEndLease.test(lease));
+    if (this.#index === undefined) this.#index = this.#readIndex();
+    if (this.#index === null) return this.#scan(keys, (_, { lease }) => counts(lease));
+    return (
+      this.#index.find(({ key, lease }) => key.startsWith(keys.prefix) && counts(lease) && keys.includes(key)) ?? null
+    );
+  }
+
+  /** A key that one of `regions` wrote with a lease, as far as this region has replicated it. */
+  remote(regions: readonly RegionId[], keys: Keys): LeasedKey {
+    if (regions.length === 0) return null;
+    const { header, regions: known } = this.#machine;
+    return this.#scan(keys, (key, { value }) => {
+      const origin = leasedBy(key, value);
+      if (origin === null || isGone(origin, { header, region: known.own })) return false;
+      return regions.some((region) => region === header.origins.get(origin)?.region);
+    });
+  }
+
+  #readIndex(): { key: string; lease: string }[] | null {
+    const { store, keys } = this.#machine;
+    const range = keys.range('q');
+    const index = Array.from(store.scan({ ...range, limit: leaseScanMax + 1 }), ({ key: name }) => {
+      const slash = name.indexOf('/', range.from.length);
+      return { lease: name.slice(range.from.length, slash), key: name.slice(slash + 1) };
+    });
+    return index.length > leaseScanMax ? null : index;
+  }
+
+  #scan({ prefix, includes }: Keys, isLeased: (key: string, record: KeyRecord) => boolean): LeasedKey {
+    const { store, keys } = this.#machine;
+    const end = prefixEnd(prefix);
+    const range = { from: keys.user(prefix), to: end === null ? keys.userTo : keys.user(end) };
+    for (const { key: name, value } of store.scan(range)) {
+      if (this.#recordsLeft-- <= 0) return 'unknown';
+      const key = name.slice(keys.userFrom.length);
+      // Only registers have leases, and they cost nothing to decode.
+      if (bytesToDecode(value) === 0 && isLeased(key, viewKeyRecord(value)) && includes(key)) return { key };
+    }
+    return null;
+  }
+}
