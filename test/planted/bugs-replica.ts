@@ -271,9 +271,9 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A watcher goes on behind a snapshot as if it had seen what that skipped.',
     edits: [
       {
-        file: 'packages/replica/src/reads/watches.ts',
-        find: 'if (!this.#endBroken(watcher)) this.#beginReset(watcher);',
-        replace: 'void watcher;',
+        file: 'packages/replica/src/reads/feed-watcher.ts',
+        find: 'if (!this.endBroken()) this.beginReset();',
+        replace: 'void partition;',
       },
     ],
     bench: simulator,

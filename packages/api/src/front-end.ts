@@ -75,6 +75,8 @@ export interface FrontEndCall {
   cancel(): void;
   /** The receiver of a watch has room for the next page. */
   ready(): void;
+  /** Requests a page with `progress` from a `changes` watch. It follows all events that the node has applied by then. */
+  progress(): void;
 }
 
 /** The parts of an HTTP request that show which web page sent it. */

@@ -24,9 +24,13 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'leaseGrant':
     case 'leaseRevoke':
       return firstPartitionQueue + (partition ?? 0);
+    case 'range':
+      // One key at the latest revision costs as much as a get.
+      if (operation.select !== undefined && !operation.prefix && (operation.end ?? operation.revision) === undefined)
+        return operation.consistent ? firstPartitionQueue + (partition ?? 0) : null;
+      return operation.consistent ? listQueue : localQueue;
     case 'list':
     case 'history':
-    case 'range':
       return operation.consistent ? listQueue : localQueue;
     case 'leases':
       // A request that waits says nothing about the node's load.

@@ -188,12 +188,17 @@ export class Replica {
   }
 
   /**
-   * The connection of a watch has taken an answer with `reset: 'more'` and has room for the next page. Without this call
-   * the state goes on no further.
+   * The connection of a watch has room for the next page. The watch waits for this call after a page with `more` or
+   * `reset: 'more'`, and after a page of `changes` that has events.
    */
   watchReady(handle: RequestHandle, now: Now): void {
     this.#turn.now = now;
     this.#router.ready(handle);
+  }
+
+  /** Requests a progress page from a `changes` watch. */
+  watchProgress(handle: RequestHandle): void {
+    this.#watches.progress(handle);
   }
 
   /** The asker is gone: no answer is wanted any more. A write that is under way may still be applied. */

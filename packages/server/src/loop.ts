@@ -127,6 +127,10 @@ export class TurnLoop {
   }
 
   /** The asker of a watch has room for the next page of the current state. */
+  watchProgress(handle: RequestHandle): void {
+    this.#event(() => this.#replica.watchProgress(handle));
+  }
+
   watchReady(handle: RequestHandle): void {
     this.#event((now) => this.#replica.watchReady(handle, now));
   }

@@ -88,6 +88,7 @@ export class NodeServer {
         request: (handle, request) => (this.#loop ? this.#loop.request(handle, request) : this.#refuseSoon(handle)),
         cancel: (handle) => this.#loop?.cancel(handle),
         watchReady: (handle) => this.#loop?.watchReady(handle),
+        watchProgress: (handle) => this.#loop?.watchProgress(handle),
         regionKnows: (feature) => this.#replica?.regionKnows(feature) ?? false,
       },
       { access: this.access, partitionCount: config.partitions, limits: config.limits },

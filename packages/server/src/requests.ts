@@ -11,6 +11,7 @@ import {
 import { isAdministration, keysNamedBy } from './access/decide.ts';
 import { authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
+import { OpenChanges } from './access/open-changes.ts';
 import { noRights } from './access/rights.ts';
 import type { Caller } from './access/table.ts';
 import { WatchRights, type OpenWatch } from './access/watch-rights.ts';
@@ -25,6 +26,7 @@ export interface RequestTarget {
   request(handle: RequestHandle, request: ClientRequest): void;
   cancel(handle: RequestHandle): void;
   watchReady(handle: RequestHandle): void;
+  watchProgress?(handle: RequestHandle): void;
   /** Every member of the region supports the feature. */
   regionKnows?(feature: string): boolean;
 }
@@ -71,6 +73,7 @@ export class OpenRequests {
     (watch) => this.#restart(watch),
     () => this.regionKnows(epochFeature),
   );
+  readonly #changes = new OpenChanges();
   /** From the request to its response, by operation. Watches have none. */
   readonly latencies: Latencies = new Latencies();
   readonly queueTime: Latency = new Latency();
@@ -153,6 +156,12 @@ export class OpenRequests {
   /** The access rules changed: watches whose visible keys changed send the state again, or fail. */
   rulesChanged(): void {
     this.#watches.review();
+    for (const handle of this.#changes.handles()) this.#endIfRefused(handle);
+  }
+
+  /** Requests a progress page from a `changes` watch. */
+  watchProgress(handle: RequestHandle): void {
+    if (this.#open.has(handle)) this.#target.watchProgress?.(handle);
   }
 
   /** The watcher has room for the next page of the current state. */
@@ -248,6 +257,8 @@ export class OpenRequests {
     const { operation } = judged.request;
     open.show = judged.show;
     open.isAudited = caller !== null && isAdministration(operation);
+    if (caller !== null && operation.kind === 'changes')
+      this.#changes.add(handle, caller, { asked: open.request.operation as typeof operation, allowed: operation });
     if (caller === null || operation.kind !== 'watch') this.#target.request(handle, judged.request);
     else
       this.#target.request(handle, { ...judged.request, operation: this.#watches.add({ handle, operation, caller }) });
@@ -268,6 +279,15 @@ export class OpenRequests {
     this.#target.request(replicaHandle, judged.request);
   }
 
+  /** Returns true if the `changes` watch was ended because its caller may no longer have it. */
+  #endIfRefused(handle: RequestHandle): boolean {
+    const refusal = this.#changes.refusalOf(handle);
+    if (refusal === null) return false;
+    this.#target.cancel(handle);
+    this.deliver([{ handle, answer: refusal }]);
+    return true;
+  }
+
   /** The owner must learn the handle before the response. */
   #respondSoon(handle: RequestHandle, answer: Answer): void {
     queueMicrotask(() => this.deliver([{ handle, answer }]));
@@ -277,7 +297,9 @@ export class OpenRequests {
     const { handle, show } = open;
     const { caller, owner } = open.source;
     const { kind } = open.request.operation;
-    if (answer.kind !== 'watch') {
+    // A token can expire without a change of the rules.
+    if (answer.kind === 'changes' && this.#endIfRefused(handle)) return;
+    if (answer.kind !== 'watch' && answer.kind !== 'changes') {
       this.#close(open, answer, answer.kind === 'error' ? null : nowMs);
       if (kind === 'watch') this.#watches.remove(handle);
       this.latencies.observe(kind, nowMs - open.arrivedMs);
@@ -293,6 +315,7 @@ export class OpenRequests {
     const { source, flow, request } = open;
     this.#open.delete(open.handle);
     source.open.remove(open);
+    if (request.operation.kind === 'changes') this.#changes.remove(open.handle);
     flow?.queue.remove(open, flow, servedMs);
     if (open.isAudited) this.#options.access.audit?.ended(source.caller?.name ?? '', request.operation, answer);
   }

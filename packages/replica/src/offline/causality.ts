@@ -35,7 +35,8 @@ export class CausalityWaits {
     const { state } = this.#partition;
     const own = this.#own(after);
     if (own === null || state.regions.isReplacing()) return false;
-    const key = 'key' in operation && !(operation.kind === 'watch' && operation.prefix) ? operation.key : null;
+    const isInterval = 'end' in operation || (operation.kind === 'watch' && operation.prefix);
+    const key = 'key' in operation && !isInterval ? operation.key : null;
     const { positions, dots } = this.#lacking(own, showsPending(operation));
     return positions.length + dots.length === 0 && !state.regions.arrivals.keepsBack(key, own.positions);
   }
@@ -99,5 +100,5 @@ export class CausalityWaits {
 
 /** Other operations either show pending writes or promote them first. These need them committed. */
 function showsPending({ kind }: ClientRequest['operation']): boolean {
-  return !['watch', 'conflicts', 'txn', 'history', 'range'].includes(kind);
+  return !['watch', 'changes', 'conflicts', 'txn', 'history', 'range'].includes(kind);
 }

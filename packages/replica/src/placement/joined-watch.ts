@@ -1,7 +1,7 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { formatCursor, isFromOtherEpoch, parseCursor, withEpoch, type CursorPositions } from '../reads/cursors.ts';
 import { behindAfterMs } from '../reads/leader-contact.ts';
-import { stateBroken, type WatchOperation } from '../reads/watches.ts';
+import { stateBroken, type WatchOperation } from '../reads/feed-watcher.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { RequestForwarder } from './request-forwarder.ts';

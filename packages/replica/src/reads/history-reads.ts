@@ -1,5 +1,5 @@
 import { Fifo, type PartitionId } from '@skerry/base';
-import type { Answer } from '@skerry/api';
+import { intervalOf, type Answer, type RangeOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import type { Asking } from '../turn/asking.ts';
@@ -7,7 +7,14 @@ import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
 import { answerQuery, historyDisabled } from './history-queries.ts';
+import { readInterval, readKey, whenReadable, whenWithoutQuorum } from './interval-reads.ts';
 import { whenLinearized } from './lists.ts';
+import { refusalOfRevisions } from './revisions.ts';
+
+interface Call {
+  readonly timeoutMs: number | null;
+  readonly asking: Asking;
+}
 
 interface Job {
   readonly steps: Steps<Answer>;
@@ -19,21 +26,21 @@ export class HistoryReads {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #jobs: Fifo<Job> = new Fifo();
+  readonly #startedMs: number;
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
     this.#turn = turn;
     this.#partitions = partitions;
+    this.#startedMs = turn.now.monoMs;
   }
 
   get isBehind(): boolean {
     return this.#jobs.size > 0;
   }
 
-  read(
-    operation: HistoryQuery,
-    scope: readonly PartitionId[],
-    { timeoutMs, asking }: { readonly timeoutMs: number | null; readonly asking: Asking },
-  ): void {
+  read(operation: HistoryQuery, scope: readonly PartitionId[], call: Call): void {
+    if (operation.kind === 'range' && operation.select !== undefined) return this.#select(operation, call);
+    const { timeoutMs, asking } = call;
     const turn = this.#turn;
     if (operation.kind === 'range' && operation.prefix && operation.revision !== undefined && turn.slices.count > 1)
       return asking.answer(
@@ -59,11 +66,33 @@ export class HistoryReads {
     }
   }
 
+  #select(operation: RangeOperation, { timeoutMs, asking }: Call): void {
+    const turn = this.#turn;
+    const refusal = refusalOfRevisions(turn);
+    if (refusal !== null) return asking.answer(refusal);
+    let hasBegun = false;
+    const begin = (isLocal: boolean): void => {
+      if (hasBegun) return;
+      hasBegun = true;
+      const answer = readKey(this.#partitions[0] as Partition, operation, isLocal);
+      if (answer !== null) return asking.answer(answer);
+      this.#jobs.push({ steps: this.#restarting(0, (one) => readInterval(one, operation, isLocal)), asking });
+    };
+    if (operation.consistent) {
+      const partition = this.#partitions[0] as Partition;
+      const { isOpen } = asking;
+      whenReadable(partition, intervalOf(operation), { run: () => begin(false), isOpen });
+      if (operation.orStale === true) whenWithoutQuorum(partition, this.#startedMs, { run: () => begin(true), isOpen });
+    } else begin(true);
+    if (timeoutMs !== null && asking.isOpen())
+      turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
+  }
+
   *#answer(operation: HistoryQuery, scope: readonly PartitionId[]): Steps<Answer> {
     const partitionCount = this.#turn.slices.all().length;
     const answers: Answer[] = [];
     for (const id of scope) {
-      const answer = yield* this.#answerOf(id, operation, partitionCount);
+      const answer = yield* this.#restarting(id, ({ state }) => answerQuery(state, operation, partitionCount));
       if (answer.kind === 'error') return answer;
       answers.push(answer);
     }
@@ -71,11 +100,12 @@ export class HistoryReads {
   }
 
   /** Starts again if a snapshot replaces the state, or trimming overtakes the read. */
-  *#answerOf(id: PartitionId, operation: HistoryQuery, partitionCount: number): Steps<Answer> {
+  *#restarting(id: number, read: (partition: Partition) => Steps<Answer>): Steps<Answer> {
     for (; ; yield) {
-      const { state } = this.#partitions[id] as Partition;
+      const partition = this.#partitions[id] as Partition;
+      const { state } = partition;
       const { generation } = state.header.history;
-      const steps = answerQuery(state, operation, partitionCount);
+      const steps = read(partition);
       try {
         while (state === this.#partitions[id]?.state && generation === state.header.history.generation) {
           const step = steps.next();

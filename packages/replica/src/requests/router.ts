@@ -1,5 +1,5 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
-import type { Answer, ClientRequest } from '@skerry/api';
+import type { Answer, ChangesOperation, ClientRequest } from '@skerry/api';
 import { Families, isFamilyPart } from '../placement/families.ts';
 import { JoinedWatch } from '../placement/joined-watch.ts';
 import type { Places } from '../placement/places.ts';
@@ -7,6 +7,8 @@ import { RequestForwarder } from '../placement/request-forwarder.ts';
 import { afterOf, scopeOf, shortened } from '../placement/scope.ts';
 import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
 import { parseCursor } from '../reads/cursors.ts';
+import { historyDisabled } from '../reads/history-queries.ts';
+import { refusalOfRevisions } from '../reads/revisions.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { PeerRequests } from '../turn/peer-requests.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
@@ -22,6 +24,8 @@ import { WaitStage } from './wait-stage.ts';
 
 /** A wait without a limit ends early if a busy replica rejects it. */
 const waitAgainMs = 100;
+
+const tooManyWatches = 'too many watches; raise limits.watchersMax';
 
 export interface RequestRouterParts extends ServeParts, Pick<SubRequestServer, 'seen' | 'onSeen'> {
   readonly places: Places;
@@ -122,6 +126,7 @@ export class RequestRouter {
     const { operation } = request;
     if (request.waitOnly === true) return open.answer(readAnswer(null, null));
     if (operation.kind === 'watch') return this.#watch(open, operation, route);
+    if (operation.kind === 'changes') return this.#changes(open, operation);
     if (route === 'serve') return this.#serveStage.serve(open, request);
     const partitions = partitionsOf(open, this.#turn);
     const asking = this.#shownHere.before(request, open.asking());
@@ -135,7 +140,7 @@ export class RequestRouter {
     const { options, slices } = this.#turn;
     const { cursor } = operation;
     if (scope === null && (route === 'serve' ? watches.count : this.#joined.size) >= options.limits.watchersMax)
-      return this.#serveStage.refuse(open, 'OVERLOADED', 'too many watches; raise limits.watchersMax');
+      return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
     if (cursor !== null && cursor !== '' && parseCursor(cursor, options.region, slices) === null)
       return this.#serveStage.refuse(open, 'CURSOR_INVALID', 'the cursor is not valid for this cluster');
     this.#close(open);
@@ -149,6 +154,18 @@ export class RequestRouter {
         new JoinedWatch(parts, { handle, operation, partitions, onOver: () => this.#joined.delete(handle) }),
       );
     }
+  }
+
+  #changes(open: OpenRequest, operation: ChangesOperation): void {
+    const { watches } = this.#parts;
+    const refusal = refusalOfRevisions(this.#turn) ?? (this.#turn.regionHistory().isEnabled ? null : historyDisabled);
+    if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
+    if (watches.count >= this.#turn.options.limits.watchersMax)
+      return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
+    if (open.behind)
+      return this.#serveStage.refuse(open, 'NO_LEADER', 'the node has not applied what the session has seen');
+    this.#close(open);
+    watches.startChanges(open.handle, operation);
   }
 
   #waitForWatch(open: OpenRequest, isOpen: () => boolean, done: () => void): void {

@@ -24,7 +24,9 @@ import {
   type ReplicaOptions,
   type ReplicaTiming,
 } from '../turn/replica-api.ts';
+import { awaitsReady } from '../reads/watcher.ts';
 import { Replica } from '../replica.ts';
+import { isStreamed } from '@skerry/api';
 import type { After, Idempotency, Answer, Causality, ControlOperation, Operation, RegionCount } from '@skerry/api';
 
 interface Machine {
@@ -440,8 +442,7 @@ export class World {
     if (effects.link !== null) this.#options.onLink?.(machine.name, effects.link);
     for (const { handle, answer } of effects.answers) {
       this.#calls.get(handle)?.answers.push(answer);
-      if (this.watchersRead && answer.kind === 'watch' && (answer.reset === 'more' || answer.more === true))
-        machine.replica?.watchReady(handle, now);
+      if (this.watchersRead && isStreamed(answer) && awaitsReady(answer)) machine.replica?.watchReady(handle, now);
     }
   }
 

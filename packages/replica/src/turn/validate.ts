@@ -1,5 +1,6 @@
 import { isWellFormed, utf8Length } from '@skerry/base';
 import { addressFields, addressProblem } from './addresses.ts';
+import { refusalOfIntervalOperation, usesSelectFields } from './validate-intervals.ts';
 import { grantProblem, leasesProblem } from './validate-leases.ts';
 import type { ReplicaLimits } from './replica-api.ts';
 import { needsQuorum } from '@skerry/crdt';
@@ -72,6 +73,7 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
       return refusalOfList(operation, limits);
     case 'history':
     case 'range':
+    case 'changes':
       return refusalOfHistory(operation, limits);
     case 'watch':
       if (operation.prefix)
@@ -118,9 +120,15 @@ function refusalOfMessage(message = ''): Refusal | null {
 const timeMsMax = 8.64e15;
 
 function refusalOfHistory(
-  operation: Extract<Operation, { kind: 'history' | 'range' }>,
+  operation: Extract<Operation | ControlOperation, { kind: 'history' | 'range' | 'changes' }>,
   limits: ReplicaLimits,
 ): Refusal | null {
+  if (operation.kind === 'changes' || (operation.kind === 'range' && operation.select !== undefined)) {
+    const isKey = operation.end === undefined && !('prefix' in operation && operation.prefix);
+    return (isKey ? refusalOfKey(operation.key, limits) : null) ?? refusalOfIntervalOperation(operation);
+  }
+  if (operation.kind === 'range' && usesSelectFields(operation))
+    return badRequest('end, orStale, lastChange, filtered and within need select');
   const { key, prefix, limit } = operation;
   const isRange = operation.kind === 'range';
   if (isRange && (operation.revision === undefined) === (operation.timeMs === undefined))

@@ -1,4 +1,4 @@
-import { errorEntry } from '@skerry/protocol';
+import { intersection, prefixInterval, type KeyInterval, errorEntry } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
 import { isAdministration, keysNamedBy } from './decide.ts';
@@ -38,6 +38,11 @@ export class Audit {
     const lease = 'lease' in operation ? { lease: operation.lease } : {};
     if (operation.kind === 'leaseRevoke')
       return this.tell(who, operation.kind, { keys: [operation.key], ...lease, refused });
+    if ((operation.kind === 'range' || operation.kind === 'changes') && operation.end !== undefined) {
+      const { key, end } = operation;
+      if (this.overlaps(operation)) this.tell(who, operation.kind, { keys: [key], end, refused });
+      return;
+    }
     const isRange = 'prefix' in operation && operation.prefix !== false;
     const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
     for (let at = 0; at < keys.length; at += keysPerLine)
@@ -57,6 +62,11 @@ export class Audit {
   tell(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
     const outcome = refused !== null ? ' refused' : 'unknown' in details ? ', outcome unknown' : '';
     this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
+  }
+
+  /** Whether the interval includes an audited key. */
+  overlaps(interval: KeyInterval): boolean {
+    return this.#prefixes.some((prefix) => intersection(interval, prefixInterval(prefix)) !== null);
   }
 
   /** Whether calls on this key are recorded. A read of a shorter prefix also returns audited keys. */

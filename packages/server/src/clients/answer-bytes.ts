@@ -21,6 +21,8 @@ export function answerBytes(answer: Answer): number {
       return sum(answer.results);
     case 'watch':
       return sum(answer.events);
+    case 'changes':
+      return sum(answer.events) + sum(answer.events.flatMap(({ previous }) => previous ?? []));
     case 'conflicts':
       return answer.entries.reduce(
         (bytes, { key, loser, winner }) =>

@@ -118,7 +118,9 @@ export class ClientConnection implements RequestOwner {
   }
 
   onAnswer(requestId: RequestId, answer: NodeAnswer): void {
-    if (answer.kind !== 'watch') this.#forget(requestId);
+    if (answer.kind === 'changes') {
+      if (answer.events.length > 0) this.#paging.add(requestId);
+    } else if (answer.kind !== 'watch') this.#forget(requestId);
     else if (answer.reset === 'more' || answer.more === true) this.#paging.add(requestId);
     else if (answer.reset === undefined && this.#outbox.full) {
       this.goodbye('SLOW_CONSUMER', 'the client reads watch events more slowly than they arrive');
@@ -283,7 +285,7 @@ export class ClientConnection implements RequestOwner {
   #request(message: RequestMessage, nowMs: number): void {
     const { requests, limits } = this.#host;
     const { requestId } = message;
-    const isWatch = message.operation.kind === 'watch';
+    const isWatch = message.operation.kind === 'watch' || message.operation.kind === 'changes';
     const openMax = (isRenewal(message.operation) ? renewalSlack : 1) * limits.requestsOpenMax;
     if (this.#source.find(requestId) !== null) {
       this.goodbye('MALFORMED_FRAME', `request ID ${requestId} is already in use`);

@@ -18,7 +18,7 @@ import { SessionPool, type PooledWrite } from '../session-pool.ts';
 
 export interface FrontEndCallsOptions {
   readonly region: RegionId;
-  readonly requests: Pick<OpenRequests, 'open' | 'ask' | 'cancel' | 'watchReady'>;
+  readonly requests: Pick<OpenRequests, 'open' | 'ask' | 'cancel' | 'watchReady' | 'watchProgress'>;
   readonly clusterNowMs: () => number;
   readonly countRequest: (operation: string) => void;
   readonly countError: (code: ErrorCode) => void;
@@ -136,6 +136,10 @@ class Call implements FrontEndCall, RequestOwner {
 
   ready(): void {
     if (this.handle !== null) this.#options.requests.watchReady(this.handle);
+  }
+
+  progress(): void {
+    if (this.handle !== null) this.#options.requests.watchProgress(this.handle);
   }
 
   #deliver(answer: Answer): void {

@@ -86,6 +86,8 @@ export class FakeReplica implements ReplicaLike {
     this.#note({ kind: 'cancel', handle });
   }
 
+  watchProgress(): void {}
+
   watchReady(handle: RequestHandle): void {
     this.#note({ kind: 'watchReady', handle });
     const answer = this.onWatchReady(handle);

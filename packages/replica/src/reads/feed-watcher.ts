@@ -1,0 +1,213 @@
+import type { PartitionId } from '@skerry/base';
+import type { Answer, ControlOperation, WatchEvent } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import { parentOf } from '../state/slice.ts';
+import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
+import { errorAnswer } from '../writes/answers.ts';
+import { formatCursor, withEpoch, type CursorPositions } from './cursors.ts';
+import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-events.ts';
+import { feedRanges, readFeed } from './watch-feed.ts';
+import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
+import { Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
+
+export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }>;
+
+/** Ends a watch that has sent a part of a state and would have to start over. */
+export const stateBroken: Answer = errorAnswer(
+  'NO_LEADER',
+  'the state that the watch was sending is no longer available: start the watch again',
+);
+
+export interface FeedHost extends WatchHost {
+  readonly overwritten: OverwrittenValues;
+  /** The watchers that have a state. They keep this set themselves. */
+  readonly sendingState: Set<FeedWatcher>;
+}
+
+interface FeedStart extends WatchTarget {
+  readonly scope: ReadonlySet<PartitionId> | null;
+  readonly positions: CursorPositions;
+}
+
+/**
+ * A native watch. A cursor holds the applied index of each partition, so any node of the region can resume it. It replays the feed,
+ * which needs no history. If the feed no longer has the changes since, the watcher sends the current state, marked `reset`.
+ */
+export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
+  readonly key: string;
+  readonly prefix: boolean;
+  /** The partitions that it covers as a source of a `JoinedWatch`; null: all, for a client. */
+  readonly scope: ReadonlySet<PartitionId> | null;
+  /** The state that is being sent; null: it follows the changes. */
+  state: WatchState | null = null;
+  readonly #host: FeedHost;
+  /** By partition: changes of entries up to here were sent, or are in `news`. */
+  #positions: CursorPositions;
+  /** Its cursor has positions in the halves of a split that this node has yet to apply. One index cannot stand for both, so it waits. */
+  #awaitsSplit = false;
+
+  constructor(host: FeedHost, handle: RequestHandle, { key, prefix, scope, positions }: FeedStart) {
+    super(handle);
+    this.#host = host;
+    this.key = key;
+    this.prefix = prefix;
+    this.scope = scope;
+    this.#positions = positions;
+    // A watcher that lacks nothing gets the news from now on, however long its first page has to wait.
+    this.isReplaying = this.#sources().some(({ id, state }) => (positions[id] as number) < state.applied);
+  }
+
+  get isLive(): boolean {
+    return this.state === null && !this.isReplaying;
+  }
+
+  override get hasWork(): boolean {
+    return !this.#awaitsSplit && (this.state !== null || super.hasWork);
+  }
+
+  /** Empty within a state, which cannot be resumed. */
+  get cursor(): string {
+    const { turn } = this.#host;
+    if (this.state !== null) return '';
+    const cursor = formatCursor(turn.options.region, this.#positions, turn.slices);
+    return this.scope === null ? withEpoch(cursor, turn) : cursor;
+  }
+
+  isSource(partition: Partition): boolean {
+    return this.#isMeant(partition) && (this.prefix || partition.turn.slices.partitionOf(this.key) === partition.id);
+  }
+
+  accepts({ partition, index }: NewsOrigin): boolean {
+    return this.scope?.has(partition) !== false && this.isLive && index > (this.#positions[partition] as number);
+  }
+
+  nextPage(room: PageRoom): WatchPage | null {
+    if (this.#awaitsSplit) return null;
+    if (this.state !== null) return this.#statePage(this.state, room);
+    if (this.isReplaying) return this.#missedPage(room);
+    const batch = new EventBatch();
+    for (const { events } of this.takeNews()) for (const event of events) batch.add(event);
+    return this.#page(batch.events);
+  }
+
+  /**
+   * A cursor ahead of this node normally comes from a node that has applied more. If it is still ahead once this node has caught up with the
+   * leader, it comes from a history that was lost, as in a restore, and waiting for its index would skip changes.
+   */
+  verifyCursor(): void {
+    const { slices } = this.#host.turn;
+    const positions = this.#positions;
+    const splitting: Set<number> = new Set();
+    for (let id = slices.roots; id < positions.length; id++) {
+      if (positions[id] == null || slices.has(id)) continue;
+      let ancestor = id;
+      while (!slices.has(ancestor)) ancestor = parentOf(ancestor, slices.roots).id;
+      splitting.add(ancestor);
+    }
+    const isOpen = (): boolean => this.isOpen && this.#positions === positions && this.state === null;
+    for (const partition of this.#sources()) {
+      const { id } = partition;
+      const isAhead = (): boolean => splitting.has(id) || (positions[id] as number) > partition.state.applied;
+      if (!isAhead()) continue;
+      this.#awaitsSplit ||= splitting.has(id);
+      this.isReplaying ||= this.#awaitsSplit;
+      const serve = (): void => {
+        if (isOpen() && isAhead()) this.beginReset();
+      };
+      partition.linearize({ serve, isOpen });
+    }
+  }
+
+  /** A snapshot replaced the state: changes in between were not seen here. */
+  installed(partition: Partition): void {
+    if (!this.isSource(partition) || this.state?.isReading(partition) === false) return;
+    // A cursor from a node that is ahead can already cover the snapshot.
+    if (this.state === null && (this.#positions[partition.id] as number) >= partition.state.applied) return;
+    if (!this.endBroken()) this.beginReset();
+  }
+
+  /**
+   * A client that has a part of a state would take the next state for its rest, and keep the keys that were deleted in between. So the
+   * watch ends, and the client starts it again. Returns false if no part of a state was sent.
+   */
+  endBroken(): boolean {
+    if (this.state?.isBegun !== true) return false;
+    this.#host.end(this, stateBroken);
+    return true;
+  }
+
+  beginReset(): WatchState {
+    const { partitions, overwritten, sendingState } = this.#host;
+    this.takeNews();
+    this.isReplaying = false;
+    this.isWaiting = false;
+    this.#awaitsSplit = false;
+    this.state?.close();
+    this.state = new WatchState(
+      this,
+      partitions.filter((one) => this.#isMeant(one)),
+      overwritten,
+    );
+    sendingState.add(this);
+    this.#host.wake(this);
+    return this.state;
+  }
+
+  passApplied(): void {
+    const positions = this.#positions;
+    for (const one of this.#host.partitions)
+      if (this.#isMeant(one)) positions[one.id] = Math.max(positions[one.id] as number, one.state.applied);
+  }
+
+  #page(events: readonly WatchEvent[], reset?: 'more' | 'last'): WatchPage {
+    if (reset === undefined && !this.isReplaying) this.passApplied();
+    return {
+      kind: 'watch',
+      events,
+      cursor: this.cursor,
+      ...(reset === undefined ? {} : { reset }),
+      ...(this.isReplaying && reset === undefined ? { more: true as const } : {}),
+    };
+  }
+
+  #statePage(state: WatchState, room: PageRoom): WatchPage {
+    const events = state.nextPage({ ...room });
+    if (!state.isDone) return this.#page(events, 'more');
+    this.#host.sendingState.delete(this);
+    this.state = null;
+    this.#positions = state.positions;
+    this.isReplaying = this.#sources().some(({ id, state: { applied } }) => state.positions[id] !== applied);
+    return this.#page(events, 'last');
+  }
+
+  /** The next page of the changes that the watcher missed, each in order. */
+  #missedPage(whole: PageRoom): WatchPage {
+    const batch = new EventBatch();
+    const room = { ...whole };
+    for (const partition of this.#sources()) {
+      const position = this.#positions[partition.id] as number;
+      const ranges = feedRanges(this.#host.partitions, partition, position + 1);
+      if (ranges === null) return this.#statePage(this.beginReset(), whole);
+      for (const { index, changes } of readFeed(partition, ranges, this)) {
+        if (!hasRoom(room)) return this.#page(batch.events);
+        for (const change of changes) {
+          const event = batch.add(new PendingEvent(partition, change));
+          room.events--;
+          room.bytes -= event === null ? 0 : eventBytes(event);
+        }
+        this.#positions[partition.id] = index;
+      }
+      this.#positions[partition.id] = Math.max(position, partition.state.applied);
+    }
+    this.isReplaying = false;
+    return this.#page(batch.events);
+  }
+
+  #sources(): readonly Partition[] {
+    return this.#host.partitions.filter((one) => this.isSource(one));
+  }
+
+  #isMeant({ id, turn }: Partition): boolean {
+    return this.scope === null ? turn.slices.has(id) : this.scope.has(id);
+  }
+}

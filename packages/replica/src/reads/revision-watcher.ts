@@ -1,0 +1,166 @@
+import {
+  inInterval,
+  intervalBytesMax,
+  type ChangeEvent,
+  type ChangesAnswer,
+  type ChangesOperation,
+  type KeyState,
+} from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import type { Version } from '../state/history/chunk.ts';
+import { stateOf } from '../state/history/interval-reader.ts';
+import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
+import { replayPage, type ReplayPage, type RevisionEvent } from '../state/history/replay.ts';
+import { withoutValue } from '../state/history/selection.ts';
+import type { RequestHandle } from '../turn/replica-api.ts';
+import { errorAnswer } from '../writes/answers.ts';
+import { historyDisabled } from './history-queries.ts';
+import type { PageRoom } from './watch-state.ts';
+import { Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
+
+/** A page of news is larger than one of a replay, so that a watcher keeps up with the writes of a busy turn. */
+const newsPageBytes = 1_024 * 1_024;
+
+const revisionTooLarge = errorAnswer(
+  'LIMIT_EXCEEDED',
+  `the events of one revision exceed ${intervalBytesMax} bytes; watch fewer keys, or start at a later revision`,
+);
+
+/** A `changes` watch. Its position is a revision of the region's one partition, and it replays the history. */
+export class RevisionWatcher extends Watcher<RevisionEvent> {
+  readonly operation: ChangesOperation;
+  isProgressDue = false;
+  readonly #host: WatchHost;
+  /**
+   * Changes up to this revision were sent, or are not wanted. A live watcher without news is at the latest revision at least, whatever
+   * this says, so that a write costs nothing for the watchers of other keys.
+   */
+  #position: number;
+  /** The page that is being replayed. */
+  #steps: Steps<ReplayPage | null> | null = null;
+
+  constructor(host: WatchHost, handle: RequestHandle, operation: ChangesOperation) {
+    super(handle);
+    this.#host = host;
+    this.operation = operation;
+    const { revision } = this.#partition.state.header.history;
+    this.#position = Math.max(0, (operation.fromRevision ?? revision + 1) - 1);
+    this.isReplaying = this.#position < revision;
+  }
+
+  override get hasWork(): boolean {
+    return this.isProgressDue || super.hasWork;
+  }
+
+  isSource({ id }: Partition): boolean {
+    return id === 0;
+  }
+
+  accepts({ revisionBefore }: NewsOrigin): boolean {
+    this.#pass(revisionBefore);
+    return !this.isReplaying;
+  }
+
+  /** The news after `revision` will not come, and those that are queued or being replayed may be outdated. */
+  restartAfter(revision: number): void {
+    this.#pass(revision);
+    this.#steps = null;
+    this.fallBack();
+  }
+
+  nextPage(room: PageRoom): ChangesAnswer | null {
+    const { revision } = this.#partition.state.header.history;
+    if (this.isReplaying) return this.isReportDue ? this.#page([]) : this.#replay(room);
+    if (this.news.length > 0 && !this.isReportDue) {
+      const events = this.takeNews(newsPageBytes).flatMap((news) => news.events);
+      const last = this.news.length === 0 ? revision : (events.at(-1) as RevisionEvent).change.revision;
+      return this.#pageOf({ events: events.filter((event) => this.#isNew(event)), revision: last });
+    }
+    this.#pass(revision);
+    if (this.isReportDue) return this.#page([]);
+    if (!this.isProgressDue) return null;
+    this.isProgressDue = false;
+    return { ...this.#page([]), progress: true };
+  }
+
+  get #partition(): Partition {
+    return this.#host.partitions[0] as Partition;
+  }
+
+  #pass(revision: number): void {
+    if (!this.isReplaying && this.news.length === 0) this.#position = Math.max(this.#position, revision);
+  }
+
+  #isNew({ change: { key, revision } }: RevisionEvent): boolean {
+    return revision > this.#position && this.#isAllowed(key);
+  }
+
+  #isAllowed(key: string): boolean {
+    return this.operation.within?.some((prefix) => key.startsWith(prefix)) ?? true;
+  }
+
+  #replay(room: PageRoom): ChangesAnswer | null {
+    const { state } = this.#partition;
+    const facts = state.header.history;
+    if (!facts.isEnabled) return this.#end(historyDisabled);
+    // The first revision of a region that began with history has no changes, so none of them is lost.
+    const first = Math.max(facts.compactedRevision, facts.oldestMs === 0 ? 0 : facts.oldestRevision + 1);
+    if (this.#position + 1 < first) return this.#endCompacted(first);
+    const steps = (this.#steps ??= replayPage(state, {
+      after: Math.max(this.#position, facts.oldestRevision),
+      isWatched: (key) => inInterval(key, this.operation) && this.#isAllowed(key),
+      room,
+    }));
+    try {
+      let step = steps.next();
+      while (step.done !== true && this.#host.turn.hasTime()) step = steps.next();
+      if (step.done !== true) return null;
+      this.#steps = null;
+      if (step.value === null) return this.#end(revisionTooLarge);
+      this.isReplaying = step.value.revision < facts.revision;
+      return this.#pageOf(step.value, facts.compactedRevision);
+    } catch (error) {
+      if (!(error instanceof TrimmedMeanwhile)) throw error;
+      return this.#endCompacted(facts.oldestRevision + 1);
+    }
+  }
+
+  /** The page ends before a revision that wrote a purged value, and the watch ends there. */
+  #pageOf({ events, revision }: ReplayPage, compactedRevision = 0): ChangesAnswer | null {
+    const purged = this.operation.keysOnly === true ? undefined : events.find(({ version }) => version?.value === null);
+    const end = purged?.change.revision ?? revision + 1;
+    const shown = events.filter(({ change }) => change.revision < end);
+    if (purged !== undefined && shown.length === 0) return this.#endCompacted(end + 1);
+    if (purged !== undefined) this.fallBack();
+    this.#position = Math.max(this.#position, end - 1);
+    return shown.length === 0 ? null : this.#page(shown.map((event) => this.#eventOf(event, compactedRevision)));
+  }
+
+  #eventOf({ change: { key, revision, previous }, version }: RevisionEvent, compactedRevision: number): ChangeEvent {
+    const shown = (one: Version): KeyState =>
+      this.operation.keysOnly === true ? withoutValue(stateOf(key, one)) : stateOf(key, one);
+    const event: ChangeEvent =
+      version === null
+        ? { key, value: null, createRevision: 0, modRevision: revision, changeCount: 0, deleted: true }
+        : shown(version);
+    // As in etcd, the state before the compacted revision is gone.
+    const hasPrevious = this.operation.previous === true && previous?.value != null && revision > compactedRevision;
+    return hasPrevious ? { ...event, previous: shown(previous) } : event;
+  }
+
+  #page(events: readonly ChangeEvent[]): ChangesAnswer {
+    const { state, currentTerm: term } = this.#partition;
+    const latestRevision = state.header.history.revision;
+    return { kind: 'changes', events, revision: Math.min(this.#position, latestRevision), latestRevision, term };
+  }
+
+  #endCompacted(compactRevision: number): null {
+    const { latestRevision, term } = this.#page([]);
+    return this.#end({ kind: 'compacted', compactRevision, latestRevision, term });
+  }
+
+  #end(answer: Parameters<WatchHost['end']>[1]): null {
+    this.#host.end(this, answer);
+    return null;
+  }
+}

@@ -1,0 +1,86 @@
+import type { PartitionId } from '@skerry/base';
+import type { Answer, ChangesAnswer } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { PageRoom } from './watch-state.ts';
+
+/** One log entry's changes to a key, prefix or interval. All of its watchers share this object, and there can be thousands. */
+export interface News<Event> {
+  readonly events: Event[];
+  bytes: number;
+}
+
+/** The log entry that some news come from. */
+export interface NewsOrigin {
+  readonly partition: PartitionId;
+  readonly index: number;
+  /** The partition's revision before the entry. Only watchers of revisions use it. */
+  readonly revisionBefore: number;
+}
+
+export type Page = WatchPage | ChangesAnswer;
+
+/** The engine, as its watchers see it. */
+export interface WatchHost {
+  readonly turn: Turn;
+  readonly partitions: readonly Partition[];
+  /** The watcher has something to send. */
+  wake(watcher: Watcher<unknown>): void;
+  /** Ends the watch with a last response. */
+  end(watcher: Watcher<unknown>, answer: Answer): void;
+}
+
+/**
+ * One open watch. A live watcher gets the news of each log entry from the engine, and any other one catches up from its own source.
+ * Subclasses supply that source and the form of a page; the engine decides when a page is sent.
+ */
+export abstract class Watcher<Event> {
+  readonly handle: RequestHandle;
+  news: News<Event>[] = [];
+  newsBytes = 0;
+  /** The source has changes after the watcher's position that are not in `news`; new ones join them there. */
+  isReplaying = true;
+  /** The next page is sent even without events. The first one is, because it carries the position. */
+  isReportDue = true;
+  /** The next page waits until the client has room for it. */
+  isWaiting = false;
+  sentMs = 0;
+  isOpen = true;
+
+  constructor(handle: RequestHandle) {
+    this.handle = handle;
+  }
+
+  get hasWork(): boolean {
+    return this.isReportDue || this.isReplaying || this.news.length > 0;
+  }
+
+  /** Gives up the news, which the source still has. */
+  fallBack(): void {
+    this.takeNews();
+    this.isReplaying = true;
+  }
+
+  /** Removes the oldest news, until they reach `bytesMax`. */
+  protected takeNews(bytesMax: number = Number.POSITIVE_INFINITY): News<Event>[] {
+    let [count, bytes] = [0, 0];
+    while (count < this.news.length && bytes < bytesMax) bytes += (this.news[count++] as News<Event>).bytes;
+    this.newsBytes -= bytes;
+    return this.news.splice(0, count);
+  }
+
+  /** The partition can hold a watched key. */
+  abstract isSource(partition: Partition): boolean;
+
+  /** True if the watcher takes the news of this entry. */
+  abstract accepts(origin: NewsOrigin): boolean;
+
+  /** null: there is nothing to send yet, or the watch has ended. */
+  abstract nextPage(room: PageRoom): Page | null;
+}
+
+/** True if the page after this one waits for the client, so that a backlog never piles up in a connection. */
+export function awaitsReady(page: Page): boolean {
+  return page.kind === 'changes' ? page.events.length > 0 : page.reset === 'more' || page.more === true;
+}

@@ -1,0 +1,64 @@
+import { compareText, isWellFormed, utf8Length } from '@skerry/base';
+import { boundBytesMax, type ChangesOperation, type RangeOperation } from '@skerry/api';
+
+interface Refusal {
+  readonly code: 'BAD_REQUEST' | 'KEY_NOT_UTF8' | 'KEY_TOO_LONG';
+  readonly detail: string;
+}
+
+/** As many as the access rules of one caller can name in practice. */
+const withinMax = 10_000;
+
+export function usesSelectFields({ end, orStale, lastChange, filtered, within }: RangeOperation): boolean {
+  return (end ?? orStale ?? lastChange ?? filtered ?? within) !== undefined;
+}
+
+/** Checks a `changes`, or a `range` with `select`. The caller checks a single key. */
+export function refusalOfIntervalOperation(operation: RangeOperation | ChangesOperation): Refusal | null {
+  const { key, end, within } = operation;
+  const isPrefix = operation.kind === 'range' && operation.prefix;
+  if (isPrefix && end !== undefined) return badRequest('give either prefix or end');
+  const problem = operation.kind === 'range' ? problemOfRange(operation) : problemOfChanges(operation);
+  if (problem !== null) return badRequest(problem);
+  const bounds = isPrefix || end !== undefined ? (refusalOfBound(key) ?? refusalOfBound(end ?? '')) : null;
+  return bounds ?? (within === undefined ? null : refusalOfWithin(within));
+}
+
+export function refusalOfBound(bound: string): Refusal | null {
+  if (!isWellFormed(bound))
+    return { code: 'KEY_NOT_UTF8', detail: 'a bound of the interval contains a lone surrogate' };
+  const bytes = utf8Length(bound);
+  if (bytes <= boundBytesMax) return null;
+  return { code: 'KEY_TOO_LONG', detail: `a bound of the interval has ${bytes} bytes, the limit is ${boundBytesMax}` };
+}
+
+function problemOfRange({ revision, timeMs, changedOnly, after, select }: RangeOperation): string | null {
+  if (timeMs !== undefined || changedOnly || after !== '') return 'select takes no timeMs, changedOnly or after';
+  if (!isAtLeast(select?.limit, 1)) return 'the limit must be a positive integer';
+  return isAtLeast(revision, 0) ? null : 'the revision must be an integer of at least 0';
+}
+
+function problemOfChanges({ fromRevision, progressEveryMs }: ChangesOperation): string | null {
+  if (!isAtLeast(progressEveryMs, 1)) return 'progressEveryMs must be a positive integer';
+  return isAtLeast(fromRevision, 0) ? null : 'fromRevision must be an integer of at least 0';
+}
+
+function refusalOfWithin(prefixes: readonly string[]): Refusal | null {
+  if (prefixes.length > withinMax) return badRequest(`within has more than ${withinMax} prefixes`);
+  for (const [at, prefix] of prefixes.entries()) {
+    const before = prefixes[at - 1];
+    if (before !== undefined && (compareText(before, prefix) > 0 || prefix.startsWith(before)))
+      return badRequest('the prefixes in within must be sorted, and none may contain another');
+    const refusal = refusalOfBound(prefix);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+function isAtLeast(value: number | undefined, min: number): boolean {
+  return value === undefined || (Number.isInteger(value) && value >= min);
+}
+
+function badRequest(detail: string): Refusal {
+  return { code: 'BAD_REQUEST', detail };
+}
