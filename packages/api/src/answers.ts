@@ -161,6 +161,8 @@ export interface ListEntry {
   /** Every type but the register; absent with `keysOnly`. */
   readonly view?: ValueView;
   readonly version: string;
+  /** The flags of a register, in decimal. Absent if they are 0, and with `keysOnly`. */
+  readonly flags?: string;
 }
 
 /** A record in the conflict ledger, which holds the writes that merges discarded. */

@@ -13,7 +13,7 @@ export type * from './answers.ts';
 export type * from './front-end.ts';
 export * from './history.ts';
 export * from './leases.ts';
-export { isFlags } from './flags.ts';
+export { hasFlags, isFlags } from './flags.ts';
 export * from './intervals.ts';
 export * from './changes.ts';
 export * from './program.ts';

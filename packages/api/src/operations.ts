@@ -102,7 +102,14 @@ export type Compare =
 
 export type TxnOperation =
   | { readonly kind: 'get'; readonly key: string }
-  | { readonly kind: 'set'; readonly key: string; readonly value: Uint8Array; readonly lease?: string }
+  /** `flags` is an unsigned 64-bit integer in decimal. Every write without it resets the register's flags to 0. */
+  | {
+      readonly kind: 'set';
+      readonly key: string;
+      readonly value: Uint8Array;
+      readonly lease?: string;
+      readonly flags?: string;
+    }
   | { readonly kind: 'delete'; readonly key: string };
 
 /** Identifies a write for ever: retries carry the same pair. Sequences count from 1 per session and partition. */

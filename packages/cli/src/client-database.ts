@@ -101,12 +101,14 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
   return {
     get: async (key, options) => keyResult(noted(await client.get(key, { ...options, ...bytes }))),
     set: async (key, value, options) => keyResult(noted(await client.set(key, value, options))),
+    setWithFlags: async (key, register, options) =>
+      noted(await client.txn({ then: [{ set: key, ...register }] }, options)).valid,
     delete: async (key, options) => noted(await deleteKey(client, key, options)),
     createTogether: async (values, options) => {
       const { timeout, outcome, succeeded, region } = await client.txn(
         {
           if: values.map(({ key }) => ({ key, version: null })),
-          then: values.map(({ key, value }) => ({ set: key, value })),
+          then: values.map(({ key, value, flags }) => ({ set: key, value, ...(flags !== undefined && { flags }) })),
         },
         options,
       );

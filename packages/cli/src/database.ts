@@ -31,10 +31,16 @@ export interface Database {
   get(key: string, options: ReadOptions): Promise<KeyResult>;
   set(key: string, value: Uint8Array, options: WriteOptions): Promise<KeyResult>;
   /** A consistent one tells whether there was such a key. */
+  /** Always a consistent write. False: it timed out. */
+  setWithFlags(
+    key: string,
+    register: { readonly value: Uint8Array; readonly flags: string },
+    options: CallOptions,
+  ): Promise<boolean>;
   delete(key: string, options: WriteOptions): Promise<DeleteResult>;
   /** Keys of one partition, all or none: none if one of them is there, and then it is not valid. */
   createTogether(
-    values: readonly { readonly key: string; readonly value: Uint8Array }[],
+    values: readonly { readonly key: string; readonly value: Uint8Array; readonly flags?: string | undefined }[],
     options: CallOptions,
   ): Promise<{ readonly valid: boolean; readonly timeout: boolean; readonly region?: string | null | undefined }>;
   /** All keys that begin with `prefix`; every one where it is empty. */

@@ -247,6 +247,8 @@ export interface Entry<V = string> {
   readonly view?: View<V>;
   /** An opaque version. Later versions of the same key sort higher as strings. */
   readonly version: string;
+  /** Consul's flags of a register, in decimal. They are absent if they are 0, and with `keysOnly`. */
+  readonly flags?: string;
   /** Set by `db.entries()` if the entry may be older than what this session has already seen. */
   readonly behind?: true;
 }

@@ -15,7 +15,7 @@ export const afterFeature = 'after';
 /** The node accepts `regions` on a request. Responses have `replicatedTo` only in reply to it. */
 export const regionsFeature = 'regions';
 
-/** The node accepts `message` on a write, and the operations on the history. */
+/** The node accepts `message` on a write, `flags` in a transaction, and the operations on the history. */
 export const historyFeature = 'history';
 
 /** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
@@ -32,6 +32,8 @@ export function withoutAddedFields<A extends Answer>(answer: A): A {
     const { revision: _, ...rest } = answer;
     return rest as A;
   }
+  if (answer.kind === 'list' && answer.entries.some(({ flags }) => flags !== undefined))
+    return withoutAddedFields({ ...answer, entries: answer.entries.map(({ flags: _, ...known }) => known) });
   if ('stalenessMs' in answer) {
     const { stalenessMs: _, ...rest } = answer;
     return withoutAddedFields(rest as A);

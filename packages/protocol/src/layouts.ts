@@ -76,7 +76,7 @@ export const compareLayout: UnionField<Compare> = union<Compare>('compare', {
 
 export const txnOperationLayout: UnionField<TxnOperation> = union<TxnOperation>('transaction operation', {
   get: [0, { key: keyText }],
-  set: [1, { key: keyText, value: binary, lease: optional(lease) }],
+  set: [1, { key: keyText, value: binary, lease: optional(lease), flags: added(text) }],
   delete: [2, { key: keyText }],
 });
 
@@ -216,6 +216,7 @@ const listEntry: RecordField<ListEntry> = record<ListEntry>('entry', {
   value: bytesOrNil,
   version: text,
   view,
+  flags: added(text),
 });
 const watchEvent: RecordField<WatchEvent> = record<WatchEvent>('event', {
   key: text,

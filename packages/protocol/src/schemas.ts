@@ -68,7 +68,13 @@ const compare = z.discriminatedUnion('kind', [
 ]);
 const txnOperation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('get'), key }),
-  z.strictObject({ kind: z.literal('set'), key, value: bytes, lease: lease.exactOptional() }),
+  z.strictObject({
+    kind: z.literal('set'),
+    key,
+    value: bytes,
+    lease: lease.exactOptional(),
+    flags: text.exactOptional(),
+  }),
   z.strictObject({ kind: z.literal('delete'), key }),
 ]);
 const valueType = z.enum(Object.keys(valueTypes) as [ValueType, ...ValueType[]]);
@@ -335,7 +341,7 @@ const answer = z.discriminatedUnion('kind', [
   }),
   z.strictObject({
     kind: z.literal('list'),
-    entries: z.array(entry),
+    entries: z.array(entry.extend({ flags: text.exactOptional() })),
     next: text.nullable(),
     timeout: z.boolean(),
     behind,

@@ -3,12 +3,13 @@ import type { ConflictEntry, ListEntry } from '@skerry/api';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import type { StorageReader } from './ports/storage.ts';
 import { ownerOf } from './state/header.ts';
+import { decodeLease } from './state/leases/leases.ts';
 import { decodeKeyRecord } from './state/values/key-record.ts';
 import { conflictEntry, decodeConflict } from './state/values/ledger.ts';
 import { Recording, type RecordedKey } from './state/recording.ts';
 import type { StateMachine } from './state/state-machine.ts';
 import { storedHeaders, activeKeys, userRange } from './state/stored.ts';
-import { split, viewOf } from './state/values/view.ts';
+import { flagsOf, split, viewOf } from './state/values/view.ts';
 import type { StateKeys } from './store/keys.ts';
 import { scanOver } from './store/scan-over.ts';
 
@@ -36,7 +37,7 @@ export function storedPartitions(view: StorageReader): StoredPartition[] {
   }));
 }
 
-/** A key with its value; `lease`: the one that it hangs on. */
+/** A key with its value; `lease` is the lease that will delete it. A session that only releases the key does not count. */
 export type StoredEntry = ListEntry & { readonly lease: string | null };
 
 /** In key order. Read it through before the view is closed. */
@@ -55,7 +56,15 @@ export function* storedEntries(
     const shown = viewOf(value);
     const key = storageKey.slice(keys.userFrom.length);
     if (shown === null || !owns(key)) continue;
-    yield { key, version: stampToText(valueStamp(value)), ...split(shown), lease };
+    const stored = lease === null ? undefined : view.get(keys.lease(lease));
+    const outlives = stored !== undefined && decodeLease(stored).keyless?.session?.behavior === 'release';
+    yield {
+      key,
+      version: stampToText(valueStamp(value)),
+      ...split(shown),
+      ...flagsOf(value),
+      lease: outlives ? null : lease,
+    };
   }
 }
 

@@ -36,7 +36,9 @@ export async function* batchesOf(
 
 /** False: one of them is there, nothing was written, and each key has to be looked at alone. */
 export async function writeTogether(db: Database, keys: readonly BackupKey[], call: ApplyOptions): Promise<boolean> {
-  const values = keys.flatMap(({ key, stored }) => (stored.type === 'register' ? [{ key, value: stored.value }] : []));
+  const values = keys.flatMap(({ key, stored }) =>
+    stored.type === 'register' ? [{ key, value: stored.value, flags: stored.flags }] : [],
+  );
   try {
     return (await db.createTogether(values, call)).valid;
   } catch (error) {

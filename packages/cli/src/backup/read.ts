@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { valueTypes, type HttpEntry, type HttpView } from '@skerry/protocol';
 import { CliError } from '../exit-code.ts';
 import { decompressed } from '../files/decompress.ts';
-import type { Stored } from '../files/records.ts';
+import { storedRegister, type Stored } from '../files/records.ts';
 
 /** What a backup says of itself. */
 export interface BackupHead {
@@ -47,6 +47,8 @@ export type BackupItem =
   | { readonly kind: 'head'; readonly head: BackupHead }
   | { readonly kind: 'key'; readonly key: BackupKey }
   | { readonly kind: 'conflict' };
+
+type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string };
 
 /** What this program reads: whole backups, and those of several parts. */
 const formats: readonly unknown[] = [1, 2];
@@ -94,7 +96,7 @@ export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem
     else if (fields['skerry'] === 'role' || fields['skerry'] === 'token')
       yield { kind: fields['skerry'], id: String(fields['id']), record: fields['record'] as object };
     else if (fields['skerry'] === undefined) {
-      const key = keyOf(fields as unknown as HttpEntry & { readonly lease?: string }, line.length);
+      const key = keyOf(fields as unknown as KeyLine, line.length);
       if (key === null)
         throw new CliError(
           `${path}, line ${number}: unknown value type. Use a newer version of skerry to read this backup`,
@@ -148,16 +150,13 @@ function headOf(fields: Record<string, unknown>): BackupHead | string {
   return fields as unknown as BackupHead;
 }
 
-function keyOf(
-  { key, version, lease, ...entry }: HttpEntry & { readonly lease?: string },
-  bytes: number,
-): BackupKey | null {
+function keyOf({ key, version, lease, ...entry }: KeyLine, bytes: number): BackupKey | null {
   const stored = entry.view === undefined ? registerOf(entry) : storedOf(entry.view);
   return stored === null ? null : { key, stored, version, lease: lease ?? null, bytes };
 }
 
-function registerOf({ value, encoding }: Pick<HttpEntry, 'value' | 'encoding'>): Stored | null {
-  return value === null ? null : { type: 'register', value: Buffer.from(value, encoding ?? 'utf8') };
+function registerOf({ value, encoding, flags }: Pick<KeyLine, 'value' | 'encoding' | 'flags'>): Stored | null {
+  return value === null ? null : storedRegister(Buffer.from(value, encoding ?? 'utf8'), flags);
 }
 
 /** Of fields that are not here nothing is kept: they say how a value came about. */

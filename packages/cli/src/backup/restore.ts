@@ -133,6 +133,11 @@ type Context = Parameters<typeof applyStored>[2];
 async function addMissing(db: Database, record: StoredKey, context: Context): Promise<boolean> {
   const { key, stored } = record;
   try {
+    if (stored.type === 'register' && stored.flags !== undefined) {
+      const { timeout, valid } = await db.createTogether([{ key, ...stored }], context.call);
+      if (timeout) throw timedOut();
+      return valid;
+    }
     if (stored.type === 'register') {
       const { timeout, outcome } = await db.swap(key, { newValue: stored.value, oldValue: null }, context.call);
       if (timeout) throw timedOut();

@@ -55,7 +55,8 @@ export function exportCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
---format jsonl preserves full key names, value types and binary values. Load the file with skerry kv import.
+--format jsonl preserves full key names, value types, binary values and Consul's flags.
+Load the file with skerry kv import.
 
 A directory export writes registers unchanged, counters and flags as a line of text, and other types as JSON. Importing
 those files creates registers. The export skips a key, and exits with code 4, if the key is not a valid relative path,

@@ -24,7 +24,12 @@ export async function applyStored(
   { key, stored }: StoredKey,
   { call: options, elements, signal }: { call: ApplyOptions; elements: ByteGate; signal: AbortSignal },
 ): Promise<boolean> {
-  if (stored.type === 'register') return (await db.set(key, stored.value, options)).valid;
+  if (stored.type === 'register') {
+    const { value, flags } = stored;
+    return flags === undefined
+      ? (await db.set(key, value, options)).valid
+      : db.setWithFlags(key, { value, flags }, options);
+  }
   const { valid, view } = await db.read(key, stored.type, options);
   if (!valid) return false;
   const changes = (await cliType(stored.type)).changesTo(stored, view);

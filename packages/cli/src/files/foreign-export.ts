@@ -1,5 +1,5 @@
 import { parseJson } from '../json.ts';
-import { decodeBase64 } from './records.ts';
+import { decodeBase64, toFlags } from './records.ts';
 
 /** A key of a Consul or etcd export. */
 export interface ForeignKey {
@@ -8,7 +8,8 @@ export interface ForeignKey {
   readonly value: Uint8Array;
   /** It is attached to an etcd lease or a Consul session. */
   readonly isLeased: boolean;
-  readonly hasFlags: boolean;
+  /** Consul's flags, in decimal. */
+  readonly flags: string;
 }
 
 export interface ForeignExport {
@@ -24,6 +25,9 @@ const foreignStart =
   /^\s*(?:\[|\{(?:"(?:[^"\\]|\\.)*"|[^"{}])*?"(?:header|kvs|[fF]lags|create_revision|mod_revision)"\s*:)/;
 /** In JSON, only a new top-level value can follow a closing bracket and a newline without a comma. */
 const documentBoundary = /(?<=[\]}][ \t\r]{0,16}\n)(?=\s{0,16}[[{])/;
+
+/** Flags that `JSON.parse` could round, so they are quoted first. Inside a string, the quotes around the name would be escaped. */
+const longFlags = /("[fF]lags"\s*:\s*)(\d{16,})(?![\d.eE])/g;
 
 /** Whether text that starts with `head` comes from Consul or etcd, and is not in Skerry's JSON Lines format. */
 export function isForeignExport(head: string): boolean {
@@ -56,7 +60,7 @@ export function parseForeignExport(text: string): ForeignExport {
 
 function parseDocument(text: string, firstLine: number): unknown {
   try {
-    return JSON.parse(text.trimStart());
+    return JSON.parse(text.trimStart().replace(longFlags, '$1"$2"'));
   } catch {
     // This parser is slower, but it names the line and the likely cause.
     return parseJson('\n'.repeat(firstLine - 1) + text.replaceAll('\ufeff', ''));
@@ -80,7 +84,7 @@ function keyOf(entry: unknown, isEtcd: boolean): ForeignKey {
       key: decodeBase64(key, 'key'),
       value: decodeBase64(value, 'value'),
       isLeased: isSet(lease),
-      hasFlags: false,
+      flags: '0',
     };
   }
   // Consul's HTTP API capitalizes the names, and has null for an empty value.
@@ -96,7 +100,7 @@ function keyOf(entry: unknown, isEtcd: boolean): ForeignKey {
     key: Buffer.from(key),
     value: decodeBase64(value ?? '', 'value'),
     isLeased: isSet(session),
-    hasFlags: isSet(flags),
+    flags: toFlags(flags, 'flags'),
   };
 }
 

@@ -126,7 +126,6 @@ describe('kv import', () => {
   test.each([
     [etcdOf(etcdEntries(port), '"more":true,'), 4, 'run etcdctl without --limit'],
     [etcdOf([...etcdEntries(port), { key: '/w==', value: '' }]), 4, 'its key is not UTF-8'],
-    ['[{"key":"app/port","flags":42,"value":"ODA4MA=="}]', 0, 'the Consul flags of 1 key were not imported'],
     [`{"key":"app/port","value":"8080"}\n${etcd(port)}`, 1, 'line 2: a Consul or etcd export starts here'],
   ])('reports what it could not take from %s', async (input, code, message) => {
     expect(await imported(input)).toEqual([code, ['app/port=8080'], expect.stringContaining(message)]);

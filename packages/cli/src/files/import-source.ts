@@ -3,8 +3,8 @@ import { CliError } from '../exit-code.ts';
 import { decompressed, peek } from './decompress.ts';
 import { isForeignExport, parseForeignExport, type ForeignExport } from './foreign-export.ts';
 import { asUtf8, LineError, linesOf } from './lines.ts';
-import { parseLine, type StoredKey } from './records.ts';
-import { countOf, type Copy } from './report.ts';
+import { parseLine, storedRegister, type StoredKey } from './records.ts';
+import type { Copy } from './report.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
@@ -63,8 +63,7 @@ async function readForeign(input: Chunks): Promise<ForeignExport> {
 }
 
 function* foreignKeys({ keys, isPartial }: ForeignExport, { copy, withLeased }: SourceOptions): Generator<StoredKey> {
-  let flaggedCount = 0;
-  for (const { key: bytes, value, isLeased, hasFlags } of keys) {
+  for (const { key: bytes, value, isLeased, flags } of keys) {
     const key = utf8Decode(bytes);
     if (key === null) copy.skip({ name: Buffer.from(bytes).toString('latin1'), reason: 'its key is not UTF-8' });
     // Without its lease, a lock or a service registration would never expire.
@@ -73,13 +72,9 @@ function* foreignKeys({ keys, isPartial }: ForeignExport, { copy, withLeased }: 
         name: key,
         reason: 'attached to a lease or session (use --with-leased to import it permanently)',
       });
-    else {
-      if (hasFlags) flaggedCount++;
-      yield { key, stored: { type: 'register', value } };
-    }
+    else yield { key, stored: storedRegister(value, flags) };
   }
   if (keys.length === 0) copy.warn('the export has no keys; check its prefix and the permissions of its token');
-  if (flaggedCount > 0) copy.warn(`the Consul flags of ${countOf(flaggedCount, 'key')} were not imported`);
   if (isPartial)
     copy.skip({ name: '(remaining keys)', reason: 'etcd has more keys than the export; run etcdctl without --limit' });
 }

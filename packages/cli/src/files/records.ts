@@ -1,5 +1,5 @@
 import { isWellFormed, utf8Decode } from '@skerry/base';
-import { valueTypes, type FieldKinds, type ValueType } from '@skerry/protocol';
+import { isFlags, valueTypes, type FieldKinds, type ValueType } from '@skerry/protocol';
 import type { ListPage } from '../database.ts';
 import { shownType } from '../shown.ts';
 import { parseJson } from '../json.ts';
@@ -11,7 +11,7 @@ interface Kept {
   readonly decimal: bigint;
   readonly boolean: boolean;
 }
-type Views = { readonly [Type in Exclude<ValueType, 'document'>]: (typeof valueTypes)[Type]['view'] };
+type Views = { readonly [Type in Exclude<ValueType, 'document' | 'register'>]: (typeof valueTypes)[Type]['view'] };
 
 /** What a key holds, whole. */
 export type Stored =
@@ -22,6 +22,8 @@ export type Stored =
         ]: Kept[Views[Type][Name] & keyof Kept];
       };
     }[keyof Views]
+  /** `flags`: Consul's, in decimal. They are absent if they are 0. */
+  | { readonly type: 'register'; readonly value: Uint8Array; readonly flags?: string }
   /** Automerge changes, with the history that lets them merge. */
   | { readonly type: 'document'; readonly changes: Uint8Array };
 
@@ -40,9 +42,23 @@ export type ExportLine =
 /** Of the lines, not of what is in them: a reader of another format is refused. */
 const format = 1;
 
+/** A line with a field named "flags" would be taken for Consul's format, whose values are base64. */
+const flagsField = 'consulFlags';
+
+export function storedRegister(value: Uint8Array, flags: string | undefined): Stored {
+  return flags === undefined || flags === '0' ? { type: 'register', value } : { type: 'register', value, flags };
+}
+
+/** Flags in decimal, from a JSON number or string. `name` is the field's, for the error. */
+export function toFlags(value: unknown, name: string): string {
+  const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value);
+  if (isExact && isFlags(String(value))) return String(value);
+  throw new Error(`"${name}" must be an unsigned 64-bit integer`);
+}
+
 /** What an entry of a listing with values holds; null: it went meanwhile. */
-export function storedOf({ value, view }: ListPage['entries'][number]): Stored | null {
-  if (value !== null) return { type: 'register', value };
+export function storedOf({ value, view, flags }: ListPage['entries'][number]): Stored | null {
+  if (value !== null) return storedRegister(value, flags);
   if (view === undefined) return null;
   if (view.type !== 'document') return { ...view, type: shownType(view) } as Stored;
   return { type: 'document', changes: Buffer.concat(view.chunks) };
@@ -68,6 +84,7 @@ export function formatLine(line: ExportLine): string {
 
 function fieldsOf(stored: Stored): object {
   if (stored.type === 'document') return { changesBase64: base64(stored.changes) };
+  if (stored.type === 'register') return { ...fieldOf('value', stored.value), [flagsField]: stored.flags };
   const fields = Object.entries<unknown>(stored).filter(([name]) => isKept(kindsOf(stored.type)[name]));
   return Object.assign({}, ...fields.map(([name, field]) => fieldOf(name, field))) as object;
 }
@@ -135,6 +152,11 @@ function storedFrom(type: unknown, fields: Fields): Stored {
   if (!isType(type))
     throw new Error(`unknown type ${JSON.stringify(type)}; the types are ${Object.keys(valueTypes).join(', ')}`);
   if (type === 'document') return { type, changes: decodeBase64(take(fields, 'changesBase64'), 'changesBase64') };
+  if (type === 'register')
+    return storedRegister(
+      takeBytes(fields, 'value'),
+      fields.has(flagsField) ? toFlags(take(fields, flagsField), flagsField) : undefined,
+    );
   const stored = { type, ...Object.fromEntries(Object.entries(kindsOf(type)).flatMap(readField)) } as Stored;
   if (stored.type === 'multiRegister' && stored.values.length === 0)
     throw new Error('a multiRegister needs at least one value');

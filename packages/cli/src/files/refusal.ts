@@ -10,6 +10,8 @@ const ofOneKey: ReadonlySet<SkerryError['code']> = new Set<SkerryError['code']>(
   'VALUE_TOO_LARGE',
   'LIMIT_EXCEEDED',
   'WRONG_TYPE',
+  // The key has flags, or a type, that some node does not support yet.
+  'UPGRADE_FIRST',
 ]);
 
 /** Why a cluster does not take this key; null: the error is another one, and concerns all. */

@@ -37,6 +37,8 @@ export interface Script {
 /** A `Map` with the face of a cluster; remembers each call with its options. */
 export class MemoryDatabase implements Database {
   readonly values = new Map<string, Uint8Array>();
+  /** Of the registers that have flags. */
+  readonly flags = new Map<string, string>();
   /** In listings; '1' for the others. */
   readonly versions = new Map<string, string>();
   /** Of every type but the register. */
@@ -85,8 +87,20 @@ export class MemoryDatabase implements Database {
     await new Promise((resolve) => setImmediate(resolve));
     this.open--;
     if (this.#script.write !== undefined) return this.#answer(this.#script.write);
-    this.values.set(key, value);
+    this.#put({ key, value });
     return this.#answer({ valid: true, timeout: false, value, version: '8', outcome: 'applied' });
+  }
+
+  setWithFlags(key: string, register: Parameters<Database['setWithFlags']>[1]): Promise<boolean> {
+    this.#record('setWithFlags', key);
+    this.#put({ key, ...register });
+    return Promise.resolve(true);
+  }
+
+  #put({ key, value, flags }: Parameters<Database['createTogether']>[0][number]): void {
+    this.values.set(key, value);
+    if (flags === undefined) this.flags.delete(key);
+    else this.flags.set(key, flags);
   }
 
   delete(key: string, options: CallOptions): Promise<DeleteResult> {
@@ -97,12 +111,10 @@ export class MemoryDatabase implements Database {
     );
   }
 
-  createTogether(
-    values: readonly { readonly key: string; readonly value: Uint8Array }[],
-  ): ReturnType<Database['createTogether']> {
+  createTogether(values: Parameters<Database['createTogether']>[0]): ReturnType<Database['createTogether']> {
     this.#record('createTogether', values.length);
     const valid = values.every(({ key }) => !this.values.has(key) && !this.views.has(key));
-    if (valid) for (const { key, value } of values) this.values.set(key, value);
+    if (valid) for (const register of values) this.#put(register);
     return this.#answer({ valid, timeout: false });
   }
 
@@ -171,7 +183,14 @@ export class MemoryDatabase implements Database {
       entries: page.map((key) => {
         const view = keysOnly ? undefined : (this.views.get(key) as ListPage['entries'][number]['view']);
         const value = keysOnly ? null : (this.values.get(key) ?? null);
-        return { key, value, ...(view === undefined ? {} : { view }), version: this.versions.get(key) ?? '1' };
+        const flags = keysOnly ? undefined : this.flags.get(key);
+        return {
+          key,
+          value,
+          ...(view === undefined ? {} : { view }),
+          ...(flags !== undefined && { flags }),
+          version: this.versions.get(key) ?? '1',
+        };
       }),
       next: keys.length > page.length ? (page.at(-1) ?? null) : null,
       timeout: false,

@@ -1,4 +1,4 @@
-import { historyFeature, regionsFeature, type ErrorCode, type RequestMessage } from '@skerry/protocol';
+import { hasFlags, historyFeature, regionsFeature, type ErrorCode, type RequestMessage } from '@skerry/protocol';
 import type { Link } from '../connection/link.ts';
 import type { CallRequest } from './call-entry.ts';
 
@@ -17,6 +17,8 @@ export function refusalOfFeatures(
     return { code: 'UPGRADE_FIRST', detail: `history requires version 0.3 on ${url}` };
   if (!features.has(historyFeature) && (operation.kind === 'lockRegions' || operation.kind === 'setLockRegion'))
     return { code: 'UPGRADE_FIRST', detail: `lock regions require version 0.3 on ${url}` };
+  if (operation.kind === 'txn' && !features.has(historyFeature) && hasFlags(operation))
+    return { code: 'UPGRADE_FIRST', detail: `flags require version 0.3 on ${url}` };
   return null;
 }
 

@@ -15,7 +15,13 @@ export type TxnCompare =
 /** An operation in a transaction. The `get`, `set` or `delete` field holds the key. */
 export type TxnAction =
   | { readonly get: string }
-  | { readonly set: string; readonly value: string | Uint8Array; readonly lease?: string }
+  | {
+      readonly set: string;
+      readonly value: string | Uint8Array;
+      readonly lease?: string;
+      /** Consul's flags: an unsigned 64-bit integer in decimal. A write without them resets them to 0. */
+      readonly flags?: string;
+    }
   | { readonly delete: string };
 
 /**
@@ -152,5 +158,6 @@ function toTxnOperation(action: TxnAction): TxnOperation {
   if ('get' in action) return { kind: 'get', key: checkKey(action.get) };
   if ('delete' in action) return { kind: 'delete', key: checkKey(action.delete) };
   const set = { kind: 'set' as const, key: checkKey(action.set), value: toBytes(action.value) };
-  return action.lease === undefined ? set : { ...set, lease: action.lease };
+  const { lease, flags } = action;
+  return { ...set, ...(lease !== undefined && { lease }), ...(flags !== undefined && { flags }) };
 }

@@ -6,7 +6,7 @@ import { contentBytes, type ListEntry, type ReadOperation } from '@skerry/api';
 import { userRange } from '../state/stored.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
 import type { Turn } from '../turn/turn.ts';
-import { split, viewOf } from '../state/values/view.ts';
+import { flagsOf, split, viewOf } from '../state/values/view.ts';
 import { mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
 
 /** A scan checks the turn's time budget after this many records or bytes. */
@@ -200,6 +200,7 @@ class ListPart implements ListPage {
     if (value === null || view === null) return;
     const { keysOnly } = this.#operation;
     this.#bytes += key.length + (keysOnly ? 0 : contentBytes(view));
-    this.entries.push({ key, version: stampToText(valueStamp(value)), ...(keysOnly ? { value: null } : split(view)) });
+    const version = stampToText(valueStamp(value));
+    this.entries.push(keysOnly ? { key, version, value: null } : { key, version, ...split(view), ...flagsOf(value) });
   }
 }

@@ -11,7 +11,7 @@ import { Agreements } from './agreements.ts';
 import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
 import { Exchange } from './exchange.ts';
-import { featuresLog, revisionsFeature } from '../state/features.ts';
+import { featuresLog, flagsFeature, revisionsFeature } from '../state/features.ts';
 import { Heard } from './heard.ts';
 import { LogReceiver } from './log-receiver.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
@@ -67,7 +67,7 @@ export class RegionLinks {
       hasPurges: (region) => this.agreements.regionHas(region, revisionsFeature),
       onAdopted: () => this.#differing.clear(),
     });
-    this.#answers = new ExchangeAnswers(partition, send);
+    this.#answers = new ExchangeAnswers(partition, send, (region) => this.agreements.regionHas(region, flagsFeature));
     this.#logSender = new LogSender(partition, send);
     this.agreements = new Agreements(partition, send);
     this.outbound = new Outbound(partition, { heard: this.heard, agreements: this.agreements, send });

@@ -1,6 +1,13 @@
 import { assertPresent, type PartitionId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
-import { ticketText, type Answer, type ClientRequest, type ReplicaErrorCode, type WriteOperation } from '@skerry/api';
+import {
+  hasFlags,
+  ticketText,
+  type Answer,
+  type ClientRequest,
+  type ReplicaErrorCode,
+  type WriteOperation,
+} from '@skerry/api';
 import type { Admin } from '../admin/admin.ts';
 import type { Growth } from '../admin/growth.ts';
 import { switchHistory } from '../admin/history-switch.ts';
@@ -19,6 +26,7 @@ import { tellReceipt } from '../reads/receipt-reads.ts';
 import { refusalOfRevisions } from '../reads/revisions.ts';
 import { readAnewIfForgotten, refusalOfReads } from '../reads/txn-reads.ts';
 import type { Watches } from '../reads/watches.ts';
+import { flagsFeature } from '../state/features.ts';
 import { ownReceipt, ownTicket } from '../state/names.ts';
 import { subjectOf } from '../state/result.ts';
 import type { KeyRecord } from '../state/values/key-record.ts';
@@ -216,6 +224,11 @@ export class ServeStage {
       const detail = `the ${operation.change.type} type is unavailable until every node is known to support it`;
       return { code: 'UPGRADE_FIRST', detail };
     }
+    if (operation.kind === 'txn' && hasFlags(operation) && !partition.links.agreements.has(flagsFeature))
+      return {
+        code: 'UPGRADE_FIRST',
+        detail: 'flags are unavailable until every node of every region is known to run version 0.3',
+      };
     if (isLocalWrite(operation)) {
       this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, asking: open.asking() });
       return null;

@@ -7,6 +7,7 @@ import { needsQuorum } from '@skerry/crdt';
 import {
   bytesIn,
   changeFields,
+  isFlags,
   leasesPerRequestMax,
   messageBytesMax,
   noKey,
@@ -201,6 +202,8 @@ function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: Re
       refusalOfValue(value, limits) ??
       (one.kind === 'set' ? refusalOfLease(one.lease) : null);
     if (refusal !== null) return refusal;
+    if (one.kind === 'set' && one.flags !== undefined && !isFlags(one.flags))
+      return { code: 'BAD_REQUEST', detail: 'flags must be an unsigned 64-bit integer in decimal' };
     if (one.kind === 'version' && one.version !== null && !isVersion(one.version))
       return { code: 'BAD_REQUEST', detail: 'invalid version' };
   }

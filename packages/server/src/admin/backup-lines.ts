@@ -27,7 +27,7 @@ const pieceLength = 128 * 1_024;
 const sumEvery = 1_024 * 1_024;
 
 /**
- * A backup as lines of JSON, in pieces. Each key stands there as HTTP answers show it, with its version and lease; behind the keys of a
+ * A backup as lines of JSON, in pieces. Each key stands there as HTTP answers show it, with its version, flags and lease; behind the keys of a
  * partition follows its ledger. `{"skerry":"sum"}` has the SHA-256 of all bytes before that line; the last line has that, too.
  */
 export function* backupPieces(
@@ -60,9 +60,9 @@ export function* backupPieces(
   add({ skerry: 'backup', format: origin.of === undefined ? formats.whole : formats.part, ...origin });
   for (const partition of partitions) {
     add({ skerry: 'partition', partition: partition.partition, applied: partition.applied });
-    for (const { lease, ...entry } of storedEntries(view, partition, origin.prefix)) {
+    for (const { lease, flags, ...entry } of storedEntries(view, partition, origin.prefix)) {
       if (isOwnKey(entry.key)) continue;
-      add(lease === null ? entryBody(entry) : { ...entryBody(entry), lease });
+      add({ ...entryBody(entry), flags, lease: lease ?? undefined });
       counts.keys++;
       yield* full();
     }

@@ -40,6 +40,16 @@ const keylessLayout = record<Keyless>({
   session: optional(record<SessionInfo>({ ...sessionFields, createIndex: count })),
 });
 
+export function decodeLease(stored: Uint8Array): Lease {
+  const reader = new ByteReader(stored);
+  return {
+    ttlMs: reader.varint(),
+    expiresMs: reader.u48(),
+    order: reader.remaining > 0 ? reader.varint() : 0,
+    keyless: reader.remaining > 0 ? keylessLayout.read(reader) : null,
+  };
+}
+
 /** Leases of one partition: times in cluster time, which stands still while there is no leader, so none ends early. */
 export class Leases {
   readonly lockDelays: LockDelays;
@@ -72,14 +82,7 @@ export class Leases {
 
   find(lease: string): Lease | null {
     const stored = this.#store.get(this.#keys.lease(lease));
-    if (stored === undefined) return null;
-    const reader = new ByteReader(stored);
-    return {
-      ttlMs: reader.varint(),
-      expiresMs: reader.u48(),
-      order: reader.remaining > 0 ? reader.varint() : 0,
-      keyless: reader.remaining > 0 ? keylessLayout.read(reader) : null,
-    };
+    return stored === undefined ? null : decodeLease(stored);
   }
 
   /** Like {@link find}, but null for a lease that is over. */

@@ -1,5 +1,5 @@
 import { DecodeError } from '@skerry/base';
-import type { Compare, TxnOperation } from '@skerry/api';
+import { isFlags, type Compare, type TxnOperation } from '@skerry/api';
 import { stampFromText } from '@skerry/crdt';
 import { absentable, bool, bytes, oneOf, optional, text, union, type Alternatives, type Field } from '../record.ts';
 import { writtenFields, type Written } from '../regions/whole.ts';
@@ -18,9 +18,23 @@ export const compareLayout: Field<Compare> = union<Compare>('comparison', {
   version: [1, { key: text, relation: oneOf('relation', ['<', '=', '>']), version: optional(version) }],
 });
 
+/** Precedes the flags of a set, which need the feature `flags`. A set without them continues with a boolean. */
+const flagsMark = 2;
+
+const flags: Field<string | undefined> = {
+  write(w, value) {
+    if (value !== undefined) w.u8(flagsMark).text(value);
+  },
+  read(r) {
+    const value = r.skipU8(flagsMark) ? r.text() : undefined;
+    if (value !== undefined && !isFlags(value)) throw new DecodeError('invalid flags');
+    return value;
+  },
+};
+
 const operations: Alternatives<TxnOperation> = {
   get: [0, { key: text }],
-  set: [1, { key: text, value: bytes, lease: absentable(text) }],
+  set: [1, { key: text, value: bytes, flags: flags as Field<string>, lease: absentable(text) }],
   delete: [2, { key: text }],
 };
 
