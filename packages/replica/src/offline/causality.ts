@@ -100,5 +100,5 @@ export class CausalityWaits {
 
 /** Other operations either show pending writes or promote them first. These need them committed. */
 function showsPending({ kind }: ClientRequest['operation']): boolean {
-  return !['watch', 'changes', 'conflicts', 'txn', 'history', 'range'].includes(kind);
+  return !['watch', 'changes', 'conflicts', 'txn', 'program', 'history', 'range'].includes(kind);
 }

@@ -99,7 +99,7 @@ interface Call {
 
 function isCarriedOut(answer: Answer): boolean {
   if (isOrdered(answer)) return true;
-  if (answer.kind !== 'key' && answer.kind !== 'txn') return false;
+  if (answer.kind !== 'key' && answer.kind !== 'txn' && answer.kind !== 'program') return false;
   return answer.outcome !== 'notApplied' && answer.outcome !== 'undecided';
 }
 

@@ -340,6 +340,7 @@ function lateAnswer(
       return { kind: 'receipt', state: 'accepted', version: null, timeout: true };
     case 'resolve':
       return writeAnswer('resolve', operation.ticket, { kind: 'undecided' });
+    case 'program':
     case 'set':
     case 'delete':
     case 'update':
@@ -350,7 +351,7 @@ function lateAnswer(
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke': {
-      if (id === undefined) break;
+      if (id === undefined) return writeAnswer(operation.kind, '', { kind: 'timedOut' });
       const ticket = ticketText({ region: options.region, partition: partition % options.partitionCount, ...id });
       return writeAnswer(operation.kind, ticket, { kind: id.retry ? 'undecided' : 'timedOut' });
     }

@@ -1,6 +1,7 @@
 import { partitionId, type PartitionId } from '@skerry/base';
 import type { After, ClientRequest } from '@skerry/api';
 import { ownReceipt, ownTicket } from '../state/names.ts';
+import { singleKeysOf } from '../state/program/cost.ts';
 import { overlaps } from '../state/slice.ts';
 import type { Turn } from '../turn/turn.ts';
 import { keysOf } from '../writes/to-command.ts';
@@ -114,6 +115,8 @@ export function consistentKeysOf(operation: ClientRequest['operation']): readonl
     case 'purge':
     case 'txn':
       return keysOf(operation);
+    case 'program':
+      return operation.consistent ? (singleKeysOf(operation.steps) ?? '') : [];
     default:
       return [];
   }

@@ -86,7 +86,8 @@ export class RequestRouter {
   }
 
   get isBehind(): boolean {
-    return this.subRequests.isBehind || this.#waitStage.isBehind || this.#serveStage.leaseReads.isBehind;
+    const { leaseReads, programs } = this.#serveStage;
+    return this.subRequests.isBehind || this.#waitStage.isBehind || leaseReads.isBehind || programs.isBehind;
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -222,6 +223,7 @@ export class RequestRouter {
     this.#lagging.flush();
     this.#waitStage.flush();
     this.#serveStage.leaseReads.flush();
+    this.#serveStage.programs.flush();
     this.subRequests.flush();
   }
 

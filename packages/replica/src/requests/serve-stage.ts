@@ -41,6 +41,7 @@ import { withLimit } from '../writes/limited.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteEnd } from '../writes/waiting-writes.ts';
 import type { OpenRequest } from './open-request.ts';
+import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
 
 export interface ServeParts {
@@ -59,6 +60,7 @@ export interface ServeParts {
 /** The serve stage: hands a request whose partitions are on this node to the part that carries it out. */
 export class ServeStage {
   readonly leaseReads: LeaseReads;
+  readonly programs: Programs;
   readonly #turn: Turn;
   readonly #parts: ServeParts;
   readonly #read = (key: string): KeyRecord | null =>
@@ -73,6 +75,7 @@ export class ServeStage {
     this.#turn = turn;
     this.#parts = parts;
     this.leaseReads = new LeaseReads(turn);
+    this.programs = new Programs(turn, parts.partitions);
   }
 
   metrics(): Readonly<Record<string, number>> {
@@ -128,6 +131,8 @@ export class ServeStage {
       case 'leaseKeepAlive':
       case 'leaseRevoke':
         return refusalOfKeyless(operation, this.#turn) ?? this.#write(open, operation, request);
+      case 'program':
+        return this.programs.serve(open, operation, request);
       case 'regions':
       case 'addRegion':
       case 'evictRegion':

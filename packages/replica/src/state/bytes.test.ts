@@ -31,6 +31,9 @@ function written(request: WriteRequest): Operation {
   return op;
 }
 
+const condition = { interval: { key: 'k' }, relation: '>', operand: { kind: 'modRevision', number: -1 } } as const;
+const entry = { key: 'k', value: text('v'), createRevision: 2, modRevision: 3, changeCount: 2, lease: 'l' };
+
 const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { readonly kind: K }>[] } = {
   set: [
     { kind: 'set', id, key: 'k', value: text('v'), lease: null },
@@ -246,6 +249,24 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   ],
   newLog: [{ kind: 'newLog', ended: replicaId(21), at: stamp(7) }],
   nextLog: [{ kind: 'nextLog', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
+  program: [
+    { kind: 'program', id, steps: [{ kind: 'put', key: 'k', value: text('v') }] },
+    {
+      kind: 'program',
+      id,
+      steps: [
+        {
+          kind: 'branch',
+          conditions: [condition],
+          then: [{ kind: 'put', key: 'k', value: null, keepLease: true, flags: '7', report: 'written' }],
+          otherwise: [{ kind: 'read', read: { key: 'a', end: 'b', revision: 3, limit: 2, sortBy: 'value' } }],
+        },
+        { kind: 'delete', interval: { key: 'a', end: '' }, onlyIf: condition, report: 'previous' },
+        { kind: 'assert', condition },
+        { kind: 'lock', action: 'release', key: 'k', value: text('v'), session: 's' },
+      ],
+    },
+  ],
   safeEviction: [{ kind: 'safeEviction' }],
   discardHeld: [{ kind: 'discardHeld', origin: replicaId(21) }],
   purge: [
@@ -271,6 +292,16 @@ const results: readonly CommandResult[] = [
   { kind: 'refused', value: null, stamp: null },
   { kind: 'txn', succeeded: true, results: [{ key: 'k', value: text('v'), stamp: stamp(1) }] },
   { kind: 'lease', ttlMs: 30_000 },
+  {
+    kind: 'program',
+    revision: 3,
+    term: 2,
+    results: [
+      { kind: 'branch', succeeded: true },
+      { kind: 'entries', entries: [entry], count: 2, more: true },
+    ],
+    failures: [{ step: 1, reason: 'condition', found: entry }],
+  },
   { kind: 'notApplied' },
   { kind: 'error', code: 'LEASE_NOT_FOUND' },
   { kind: 'error', code: 'LEASE_EXISTS' },

@@ -8,6 +8,7 @@ import { leases, type LeaseCommand } from './commands/leases.ts';
 import { lockRegions, type LockRegionCommand } from './commands/lock-regions.ts';
 import { members, type MemberCommand } from './commands/members.ts';
 import { placement, type PlacementCommand } from './commands/placement.ts';
+import { programs, type ProgramCommand } from './commands/program.ts';
 import { promotions, type PromoteCommand } from './commands/promote.ts';
 import { regions, type RegionCommand } from './commands/regions.ts';
 import { spanning, type SpanningCommand } from './commands/spanning.ts';
@@ -21,7 +22,13 @@ import { planOf, readFields, writeFields, type Plan } from './record.ts';
 export type { CommandId } from './command-id.ts';
 
 /** Writes of clients, which take effect once. */
-export type AnsweredCommand = WriteCommand | TxnCommand | LeaseCommand | LockRegionCommand | PurgeCommand;
+export type AnsweredCommand =
+  | WriteCommand
+  | TxnCommand
+  | ProgramCommand
+  | LeaseCommand
+  | LockRegionCommand
+  | PurgeCommand;
 type ChangingCommand =
   | PromoteCommand
   | ExpireCommand
@@ -40,6 +47,7 @@ export type Command = AnsweredCommand | ChangingCommand;
 const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
   ...writes,
   ...transactions,
+  ...programs,
   ...leases,
   ...promotions,
   ...expiry,
@@ -141,6 +149,10 @@ export function commandBytes(command: Command): Uint8Array {
 /** Room for the large ones, so that they are not copied while the writer grows. */
 function sizeHint(command: Command): number {
   if (command.kind === 'set') return 192 + command.key.length + command.value.length;
+  if (command.kind === 'program') {
+    const [first] = command.steps;
+    return 192 + (first?.kind === 'put' ? first.key.length + (first.value?.length ?? 0) : 0);
+  }
   if (command.kind !== 'promote') return 192;
   const { body } = command.write.op;
   return 192 + (body.type === 'register' ? (body.value?.length ?? 0) : 0);

@@ -1,6 +1,7 @@
-import type { TxnOperation } from '@skerry/api';
+import type { ProgramStep, TxnOperation } from '@skerry/api';
 import { ByteReader } from '@skerry/base';
 import { decodeCommand, decodePromote, promotesRegister, type Command } from './command.ts';
+import { scans, singleKeysOf } from './program/cost.ts';
 import type { KeyRecords } from './values/key-records.ts';
 import { decodeRegionEntry } from './regions/region-entry.ts';
 
@@ -42,10 +43,24 @@ export class Decoding {
 
 /** What the reads of a transaction cost, counted like bytes to decode. */
 export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undefined, records: KeyRecords): number {
-  if (kind !== 'txn') return 0;
+  if (kind !== 'txn' && kind !== 'program') return 0;
   const txn = decodeCommand(new ByteReader(command));
+  if (txn.kind === 'program') return programCost(txn.steps, records);
   if (txn.kind !== 'txn') return 0;
   return Math.floor(Math.max(bytesRead(txn.then, records), bytesRead(txn.otherwise, records)) * readShare);
+}
+
+/** The cost of a scan is not known in advance, so an entry has at most one program that scans. */
+function programCost(steps: readonly ProgramStep[], records: KeyRecords): number {
+  const [first] = steps;
+  if (
+    steps.length === 1 &&
+    first?.kind === 'put' &&
+    (first.report ?? first.onlyIf) === undefined &&
+    first.value !== null
+  )
+    return 0;
+  return scans(steps) ? decodedBytesMax : deletesToDecode([...new Set(singleKeysOf(steps))], records);
 }
 
 function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number {

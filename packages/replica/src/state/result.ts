@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '@skerry/base';
 import type { Dot, Stamp, Value } from '@skerry/crdt';
-import type { ReplicaErrorCode } from '@skerry/api';
+import { programResultBytes, type ReplicaErrorCode } from '@skerry/api';
 import {
   bool,
   bytes,
@@ -17,6 +17,7 @@ import {
   type Field,
 } from './record.ts';
 import type { LeaseOrder } from './leases/lease-order.ts';
+import { programResultFields, type ProgramResult } from './program/layout.ts';
 
 /** What a command came to. Kept per (client, sequence) until the client has it, so that a retry gets the same. */
 export type CommandResult =
@@ -24,6 +25,7 @@ export type CommandResult =
   /** A swap whose old value did not match: what was there. */
   | { readonly kind: 'refused'; readonly value: Uint8Array | null; readonly stamp: Stamp | null }
   | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnResult[] }
+  | ProgramResult
   | { readonly kind: 'lease'; readonly ttlMs: number }
   /** Of a lease without a key: the partition's revision after the command. */
   | { readonly kind: 'leaseAt'; readonly ttlMs: number; readonly revision: number }
@@ -57,6 +59,8 @@ const rejectionCodes = [
   'BAD_REQUEST',
   'REGION_UNKNOWN',
   'LIMIT_EXCEEDED',
+  'TXN_TOO_LARGE',
+  'HISTORY_DISABLED',
 ] as const;
 
 /** Of a transaction that read much and wrote nothing: a retry reads anew, so nobody keeps what the first one found. */
@@ -121,6 +125,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
   keyReused: [20, {}],
+  program: [40, programResultFields],
   rejected: [30, { code: oneOf('error code', rejectionCodes), detail: text }],
   leaseAt: [60, { ttlMs: count, revision: count }],
   compact: [21, { verdict: oneOf('verdict', ['applied', 'compacted', 'future']), revision: count }],
@@ -134,13 +139,16 @@ export function encodeResult(result: CommandResult): Uint8Array {
   return (subject === null ? writer : writer.text(subject)).finish();
 }
 
-/** Of the values that a transaction read. */
+/** The size of what a transaction or program read. */
 export function readBytes(result: CommandResult): number {
+  if (result.kind === 'program') return programResultBytes(result);
   return result.kind === 'txn' ? result.results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;
 }
 
 /** True for results of some tens of bytes, whatever they tell of. */
-export function isSmallResult({ kind }: CommandResult): boolean {
+export function isSmallResult(result: CommandResult): boolean {
+  const { kind } = result;
+  if (kind === 'program') return programResultBytes(result) <= 32;
   return kind !== 'refused' && kind !== 'rejected' && kind !== 'txn' && kind !== 'updated' && kind !== 'declined';
 }
 

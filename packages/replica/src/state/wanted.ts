@@ -29,6 +29,9 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
       return named(command, { writes: [command.key], reads: [] });
     case 'txn':
       return named(command, touchOfTxn(command));
+    // Only a region with several partitions holds keys, and there a program is rejected before it reads any.
+    case 'program':
+      return null;
     case 'promote':
       return { name: dotToText(command.write.op.dot), touch: { writes: [command.write.key], reads: [] } };
     case 'leaseRevoke':

@@ -2,7 +2,9 @@ import { isWellFormed, utf8Length } from '@skerry/base';
 import { addressFields, addressProblem } from './addresses.ts';
 import { refusalOfIntervalOperation, usesSelectFields } from './validate-intervals.ts';
 import { grantProblem, leasesProblem } from './validate-leases.ts';
+import { badRequest, beyond, refusalOfKey, refusalOfLease, refusalOfValue, type Refusal } from './refusals.ts';
 import type { ReplicaLimits } from './replica-api.ts';
+import { refusalOfProgram } from './validate-program.ts';
 import { needsQuorum } from '@skerry/crdt';
 import {
   bytesIn,
@@ -14,16 +16,12 @@ import {
   type ControlOperation,
   type FieldKinds,
   type Operation,
-  type ReplicaErrorCode,
   type TxnOperation,
   type ValueChange,
 } from '@skerry/api';
 import { isVersion } from '../state/transactions/txn-layout.ts';
 
-export interface Refusal {
-  readonly code: ReplicaErrorCode;
-  readonly detail: string;
-}
+export { beyond, refusalOfLease, type Refusal };
 
 /** Why `operation` cannot be served as it is; null: it can. */
 export function refusalOf(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
@@ -70,6 +68,8 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
       return refusalOfRenewals(operation, limits);
     case 'txn':
       return refusalOfTxn(operation, limits);
+    case 'program':
+      return refusalOfProgram(operation, limits);
     case 'list':
       return refusalOfList(operation, limits);
     case 'history':
@@ -159,10 +159,6 @@ function refusalOfList(
 /** The most nodes or addresses in one request, as in the admin API. */
 const listedMax = 64;
 
-function badRequest(detail: string | null): Refusal | null {
-  return detail === null ? null : { code: 'BAD_REQUEST', detail };
-}
-
 function membersProblem({ add, remove }: Extract<ControlOperation, { kind: 'changeMembers' }>): string | null {
   if (add.length > listedMax) return `one change can add at most ${listedMax} nodes, not ${add.length}`;
   const named = new Set(remove);
@@ -227,34 +223,4 @@ function fieldsOf(change: ValueChange): readonly (readonly [string, keyof FieldK
   const wanted = 'action' in change ? `${change.type}.${change.action}` : change.type;
   const found = changeFields.find(([name]) => name === wanted);
   return Object.entries(found?.[1] ?? {});
-}
-
-function refusalOfKey(key: string, limits: ReplicaLimits): Refusal | null {
-  if (key.length === 0) return { code: 'KEY_EMPTY', detail: 'a key must have at least 1 byte' };
-  const bytes = key.length * 3 <= limits.keyBytesMax ? key.length : utf8Length(key);
-  if (bytes > limits.keyBytesMax)
-    return { code: 'KEY_TOO_LONG', detail: beyond(`the key has ${bytes} bytes`, 'keyBytesMax', limits) };
-  return isWellFormed(key) ? null : { code: 'KEY_NOT_UTF8', detail: 'the key contains a lone surrogate' };
-}
-
-function refusalOfValue(value: Uint8Array | null, limits: ReplicaLimits): Refusal | null {
-  if (value === null || value.length <= limits.valueBytesMax) return null;
-  return {
-    code: 'VALUE_TOO_LARGE',
-    detail: beyond(`the value has ${value.length} bytes`, 'valueBytesMax', limits),
-  };
-}
-
-/** What was given, its limit, and which setting of the nodes raises that. */
-export function beyond<Limit extends keyof ReplicaLimits>(
-  what: string,
-  limit: Limit,
-  limits: Pick<ReplicaLimits, Limit>,
-): string {
-  return `${what}, the limit is ${limits[limit]}; to allow more, raise limits.${limit} on the nodes`;
-}
-
-export function refusalOfLease(lease: string | null | undefined): Refusal | null {
-  if (lease === undefined || lease === null || /^[A-Za-z0-9._-]{1,64}$/.test(lease)) return null;
-  return { code: 'BAD_REQUEST', detail: 'a lease ID must be 1 to 64 characters from A-Z a-z 0-9 . _ -' };
 }

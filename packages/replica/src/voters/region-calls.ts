@@ -192,7 +192,7 @@ function quorumOf(regions: RegionCount, set: VoterSet): number {
 }
 
 function takesRegions(operation: Operation): boolean {
-  if ('consistent' in operation) return operation.consistent;
+  if ('consistent' in operation) return operation.consistent && operation.kind !== 'program';
   return operation.kind === 'receipt'
     ? operation.wait
     : ['swap', 'txn', 'purge', 'replicated'].includes(operation.kind);

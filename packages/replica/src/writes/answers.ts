@@ -1,10 +1,20 @@
 import { registerValue, valueStamp, valueType, type Stamp, type Value } from '@skerry/crdt';
 import { versionOf } from '../state/names.ts';
-import type { Answer, KeyAnswer, ReplicaErrorCode, ValueType, ValueView, WriteOperation } from '@skerry/api';
+import type {
+  Answer,
+  KeyAnswer,
+  ProgramOperation,
+  ReplicaErrorCode,
+  ValueType,
+  ValueView,
+  WriteOperation,
+} from '@skerry/api';
 import { subjectOf } from '../state/result.ts';
 import type { KeyedAnswer } from '../turn/replica-api.ts';
 import { viewOf } from '../state/values/view.ts';
 import type { WriteEnd } from './waiting-writes.ts';
+
+type WriteKind = WriteOperation['kind'] | 'program' | 'resolve';
 
 export function errorAnswer(code: ReplicaErrorCode, detail: string): Answer {
   return { kind: 'error', code, detail };
@@ -47,6 +57,7 @@ export function behindOf(answer: Answer): Answer {
     case 'list':
     case 'history':
     case 'range':
+    case 'program':
     case 'txn':
       return answer.timeout ? answer : { ...answer, behind: true };
     case 'conflicts':
@@ -76,7 +87,7 @@ export const keyReused: Answer = errorAnswer(
 );
 
 /** True if `end` holds values that `operation` did not ask for. */
-export function isOfOtherWrite(operation: WriteOperation, end: WriteEnd): boolean {
+export function isOfOtherWrite(operation: WriteOperation | ProgramOperation, end: WriteEnd): boolean {
   switch (end.kind) {
     case 'txn': {
       if (operation.kind !== 'txn') return true;
@@ -84,6 +95,9 @@ export function isOfOtherWrite(operation: WriteOperation, end: WriteEnd): boolea
       const read = new Set(branch.filter(({ kind }) => kind === 'get').map(({ key }) => key));
       return end.results.some(({ key, value }) => value !== null && !read.has(key));
     }
+    // The server removes the entries that the caller may not see.
+    case 'program':
+      return operation.kind !== 'program';
     case 'refused':
       return operation.kind !== 'swap' || (subjectOf(end) ?? operation.key) !== operation.key;
     case 'updated':
@@ -95,7 +109,7 @@ export function isOfOtherWrite(operation: WriteOperation, end: WriteEnd): boolea
 }
 
 /** Forms the answer of a consistent write from how it ended. `ticket` names it for resolve, if it is undecided. */
-export function writeAnswer(operation: WriteOperation['kind'] | 'resolve', ticket: string, end: WriteEnd): Answer {
+export function writeAnswer(operation: WriteKind, ticket: string, end: WriteEnd): Answer {
   switch (end.kind) {
     case 'timedOut':
     case 'notApplied':
@@ -109,6 +123,8 @@ export function writeAnswer(operation: WriteOperation['kind'] | 'resolve', ticke
       return compactAnswer(end);
     case 'rejected':
       return errorAnswer(end.code, end.detail);
+    case 'program':
+      return programAnswer(end);
     case 'keyReused':
       return keyReused;
     case 'undecided':
@@ -157,6 +173,11 @@ function compactAnswer({ verdict, revision }: Extract<WriteEnd, { kind: 'compact
     : errorAnswer('REVISION_UNKNOWN', `the revision does not exist yet; the latest one is ${revision}`);
 }
 
+function programAnswer({ revision, term, results, failures }: Extract<WriteEnd, { kind: 'program' }>): Answer {
+  const outcome = failures.length === 0 ? 'applied' : 'refused';
+  return { kind: 'program', timeout: false, outcome, revision, term, results, failures };
+}
+
 function keyAnswer(stamp: Stamp | null, outcome: 'applied' | 'refused', value: Uint8Array | null = null): KeyAnswer {
   return { kind: 'key', valid: outcome === 'applied', timeout: false, value, version: versionOf(stamp), outcome };
 }
@@ -172,14 +193,12 @@ const errorDetails = {
   SEQUENCE_ANSWERED: 'the response to this write was already delivered',
 } as const;
 
-function withoutEffect(
-  operation: WriteOperation['kind'] | 'resolve',
-  outcome: 'notApplied' | 'undecided',
-  timeout: boolean,
-): Answer {
+function withoutEffect(operation: WriteKind, outcome: 'notApplied' | 'undecided', timeout: boolean): Answer {
   switch (operation) {
     case 'txn':
       return { kind: 'txn', timeout, outcome, succeeded: false, results: [] };
+    case 'program':
+      return { kind: 'program', timeout, outcome, revision: 0, term: 0, results: [], failures: [] };
     case 'compact':
       return { kind: 'compact', timeout, outcome, revision: 0 };
     case 'leaseGrant':

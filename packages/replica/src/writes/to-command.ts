@@ -16,7 +16,7 @@ export function withNote(id: WriteId, { operation, author }: ClientRequest): Wri
   return { ...id, note: { author: author ?? null, message: message ?? null } };
 }
 
-const changingRegisters: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn']);
+const changingRegisters: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn', 'program']);
 
 /** null: it names a context that is none. */
 export function toCommand(

@@ -1,3 +1,4 @@
+import { allSteps } from '@skerry/protocol';
 import {
   isForeignLease,
   leaseKeysIn,
@@ -78,6 +79,14 @@ function foreignLeases(reports: readonly LeaseKeys[], user: LeaseUser): readonly
 
 function usesOf(operation: Operation): readonly { readonly key: string; readonly leases: readonly string[] }[] {
   if (operation.kind === 'renewLeases') return [operation];
+  if (operation.kind === 'program') {
+    const named = allSteps(operation.steps).flatMap((step) =>
+      step.kind === 'lock' ? [step.session] : step.kind === 'put' && step.lease !== undefined ? [step.lease] : [],
+    );
+    const leases = [...new Set(named)];
+    // A query names a limited number of leases, and every key belongs to the region's one partition.
+    return leases.map((lease) => ({ key: '', leases: [lease] }));
+  }
   if (operation.kind === 'txn') return [...operation.then, ...operation.otherwise].flatMap(useOf);
   return operation.kind === 'leaseGrant' || !('lease' in operation) ? [] : useOf(operation);
 }

@@ -4,7 +4,8 @@ import type { Stamp } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
 import { abroadFeature, noteFeature, spanningFeature } from '../features.ts';
 import { leaseMark } from '../leases/lease-mark.ts';
-import { deleteKey, registerAt, type Changes, type Machine } from '../machine.ts';
+import { deleteKey, type Changes, type Machine } from '../machine.ts';
+import { NativeTxn } from '../program/native.ts';
 import { list } from '../record.ts';
 import type { CommandResult, TxnResult } from '../result.ts';
 import type { Session } from '../sessions.ts';
@@ -29,7 +30,6 @@ import {
 import type { LetIn, SpanningOperation } from '../transactions/txn-layout.ts';
 import type { WriteResult } from '../values/values.ts';
 import { wholeLayout, type Whole } from '../regions/whole.ts';
-import { holds, refusalOf } from './txn.ts';
 
 /**
  * What a transaction over several partitions puts into their logs, in this order. `id`: names it in the log that it is for, where a leader
@@ -238,15 +238,19 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
   machine.header.clock = stamp;
   const branchOf = (name: 'then' | 'otherwise', all: readonly SpanningOperation[]): Vote['then'] => {
     const branch = all.filter((operation) => operation.kind !== 'letIn');
-    const results = foresee(machine, branch, stamp);
+    // Nobody else changes these keys before the branch is applied, so its results are known now.
+    const evaluated = new NativeTxn(machine, { compares: [], then: branch, otherwise: [] });
+    const results = evaluated.resultsWith((put) => stampOfSet(machine, put.namedLease, stamp));
     const isTooLarge = bytesOf([...votes.flatMap((vote) => vote[name].results), ...results]) > txn.readBytesMax;
-    const refusal = refusalOf(machine, branch) ?? (isTooLarge ? 'TXN_TOO_LARGE' : null);
+    const refusal = evaluated.refusal ?? (isTooLarge ? 'TXN_TOO_LARGE' : null);
     // Nobody is told them, and every log on the way would have them.
     return { refusal, results: refusal === null ? results : [] };
   };
   return {
     partition: machine.partition,
-    holds: compares.every((compare) => holds(machine, compare)) && then.every((one) => isHere(machine, one)),
+    holds:
+      new NativeTxn(machine, { compares, then: [], otherwise: [] }).succeeded &&
+      then.every((one) => isHere(machine, one)),
     then: branchOf('then', then),
     otherwise: branchOf('otherwise', otherwise),
     stamp,
@@ -262,22 +266,9 @@ function bytesOf(results: readonly TxnResult[]): number {
   return results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 }
 
-/** What the operations will answer: nobody else changes these keys before they are carried out. */
-function foresee(machine: Machine, branch: readonly TxnOperation[], stamp: Stamp): TxnResult[] {
-  const written: Map<string, TxnResult> = new Map();
-  return branch.map((operation) => {
-    const { key } = operation;
-    if (operation.kind === 'get') return written.get(key) ?? { key, ...registerAt(machine, key) };
-    const isSet = operation.kind === 'set';
-    const own = isSet ? stampOfSet(machine, operation, stamp) : null;
-    written.set(key, { key, value: isSet ? operation.value : null, stamp: own });
-    return { key, value: null, stamp: own };
-  });
-}
-
 /** Other regions see by the stamp what hangs on a lease; see `lease-marks.ts`. */
-function stampOfSet({ header }: Machine, { lease }: { readonly lease?: string }, stamp: Stamp): Stamp {
-  return lease === undefined ? stamp : { ...stamp, replica: leaseMark(header.origin, { key: null }) };
+function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): Stamp {
+  return lease === null ? stamp : { ...stamp, replica: leaseMark(header.origin, { key: null }) };
 }
 
 /** What this partition writes for it is not all. */
@@ -301,7 +292,7 @@ function carryOut(machine: Machine, { txn, votes }: Preparation, end: Ending): v
   for (const operation of last.values()) {
     if (operation.kind === 'letIn') machine.regions.arrivals.letIn(operation.name);
     else if (operation.kind === 'delete') deleteKey(machine, operation.key);
-    else setPrepared(machine, operation, stampOfSet(machine, operation, vote.stamp));
+    else setPrepared(machine, operation, stampOfSet(machine, operation.lease ?? null, vote.stamp));
   }
   for (const recording of machine.recordings)
     recording.committed(textOfName(txn), machine.header.applied, [...last.keys()]);
@@ -309,10 +300,11 @@ function carryOut(machine: Machine, { txn, votes }: Preparation, end: Ending): v
 
 function setPrepared(
   machine: Machine,
-  { key, value, lease = null }: { readonly key: string; readonly value: Uint8Array; readonly lease?: string | null },
+  { key, value, lease, flags = '0' }: Extract<TxnOperation, { kind: 'set' }>,
   stamp: Stamp,
 ): void {
-  const write = (): WriteResult => machine.values.write(key, { type: 'register', value }, lease, stamp);
+  const request = { type: 'register', value, flags: BigInt(flags) } as const;
+  const write = (): WriteResult => machine.values.write(key, request, lease ?? null, stamp);
   if ('stamp' in write()) return;
   // Another region has made a value of another type of it meanwhile.
   deleteKey(machine, key);

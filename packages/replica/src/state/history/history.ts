@@ -113,7 +113,8 @@ export class History {
     const { revision, previous } = change;
     return {
       modRevision: revision,
-      createRevision: previous?.createRevision ?? revision,
+      // A key that was deleted earlier in this revision is new. Its count goes on, because the index relies on it.
+      createRevision: before?.createRevision ?? revision,
       changeCount: (previous?.changeCount ?? 0) + 1,
     };
   }

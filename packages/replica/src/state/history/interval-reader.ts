@@ -54,20 +54,24 @@ export interface IntervalScan {
   readonly revision: number;
   /** Gets the revision of each tombstone. Without it, the scan can skip tombstones. */
   readonly onDeletion?: ((revision: number) => void) | undefined;
+  /** Is called for each key that the scan visits. With it, no tombstones are skipped, so all replicas see the same calls and pauses. */
+  readonly onKey?: (isUnchanged: boolean) => void;
 }
 
-export function* scanInterval(machine: Machine, interval: KeyInterval, { revision, onDeletion }: IntervalScan): States {
+export function* scanInterval(machine: Machine, interval: KeyInterval, scan: IntervalScan): States {
+  const { revision, onDeletion, onKey } = scan;
   const { history } = machine.values;
   // Within a Raft entry, the changes of its earlier commands are not stored yet.
   if (revision < history.facts.revision) history.log.flush();
   const reader = new HistoryReader(machine);
   for (let rest = isEmptyInterval(interval) ? null : interval; rest !== null;) {
-    const step = readStep(machine, rest, onDeletion !== undefined);
+    const step = readStep(machine, rest, (onDeletion ?? onKey) !== undefined);
     if (revision < history.facts.revision) addRemoved(machine, rest, step);
     for (const [key, record] of step.records) {
       let version = history.versionOf(key, record);
       if (version === null && record?.revisions !== undefined) onDeletion?.(record.revisions.modRevision);
       const isUnchanged = version === null ? revision === history.facts.revision : version.modRevision <= revision;
+      onKey?.(isUnchanged);
       if (!isUnchanged) version = yield* reader.versionAt(key, revision);
       if (version !== null) yield stateOf(key, isUnchanged ? version : { ...version, value: copyOf(version) });
     }

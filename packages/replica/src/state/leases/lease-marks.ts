@@ -12,6 +12,7 @@ export function isSameLeased(a: Leased, b: Leased): boolean {
 export function leasedIn(command: Uint8Array, kind: Command['kind'] | undefined): Leased {
   // These end with the name of their lease, or with a zero if there is none.
   if (kind === 'set' || kind === 'swap') return command.at(-1) === 0 ? null : all;
+  // A program marks each key when it is applied (`putRegister`), because the lease that a put keeps depends on the state.
   if (kind !== 'txn') return null;
   const txn = decodeCommand(new ByteReader(command));
   if (txn.kind !== 'txn') return null;

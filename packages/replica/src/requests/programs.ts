@@ -1,0 +1,108 @@
+import { allSteps, programWrites, type ClientRequest, type ProgramOperation, type ProgramStep } from '@skerry/api';
+import { assertPresent, Fifo } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import { consistentKeysOf } from '../placement/scope.ts';
+import { whenLinearized } from '../reads/lists.ts';
+import { commandIdOf } from '../state/command-id.ts';
+import { readProgram, severalPartitions, withoutHistory } from '../state/commands/program.ts';
+import { flagsFeature } from '../state/features.ts';
+import { scans } from '../state/program/cost.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../turn/validate.ts';
+import { writeAnswer } from '../writes/answers.ts';
+import { withNote } from '../writes/to-command.ts';
+import type { OpenRequest } from './open-request.ts';
+
+const upgradeFirst: Refusal = {
+  code: 'UPGRADE_FIRST',
+  detail: 'this operation is unavailable until every node of the region is known to support revisions',
+};
+
+/**
+ * Why this node refuses a program without forwarding or proposing it; null if it does not. Only the log knows whether a retry took
+ * effect before a split, so a retry goes there.
+ */
+export function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
+  const isRetry = id?.retry === true;
+  if (turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry)) return severalPartitions;
+  return turn.mayUseHistory ? null : upgradeFirst;
+}
+
+/** Serves programs. One that can write becomes a command, and any other reads this node's replica without a log entry. */
+export class Programs {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  /** Reads that may take long. They share the time of a turn with other work, and the limit on open requests bounds their number. */
+  readonly #scans: Fifo<() => void> = new Fifo();
+
+  constructor(turn: Turn, partitions: readonly Partition[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+  }
+
+  get isBehind(): boolean {
+    return this.#scans.size > 0;
+  }
+
+  serve(open: OpenRequest, operation: ProgramOperation, request: ClientRequest): Refusal | null {
+    const refusal = refusalOfRegion(this.#turn, request);
+    if (refusal !== null) return refusal;
+    if (programWrites(operation.steps)) return this.#write(open, operation, request);
+    this.#read(open, operation, request.timeoutMs);
+    return null;
+  }
+
+  flush(): void {
+    for (let scan = this.#scans.peek(); scan !== undefined; scan = this.#scans.peek()) {
+      this.#scans.shift();
+      scan();
+      if (!this.#turn.hasTime()) return;
+    }
+  }
+
+  get #partition(): Partition {
+    return assertPresent(this.#partitions[0], 'every node has partition 0');
+  }
+
+  #write(open: OpenRequest, operation: ProgramOperation, request: ClientRequest): Refusal | null {
+    const { id, timeoutMs } = request;
+    const { steps } = operation;
+    const partition = this.#partition;
+    if (id === undefined)
+      return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
+    // The command would keep a region that never had history from going back to 0.2. Otherwise the log decides, since this node may lag.
+    if (this.#turn.regionHistory().generation === 0 && !this.#turn.wantsHistory && !id.retry) return withoutHistory;
+    if (setsFlags(steps) && !partition.links.agreements.has(flagsFeature))
+      return {
+        code: 'UPGRADE_FIRST',
+        detail: 'flags are unavailable until every node of every region is known to run version 0.3',
+      };
+    if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };
+    const keys = consistentKeysOf(operation);
+    partition.writes.submit({
+      command: { kind: 'program', id: commandIdOf(withNote(id, request)), steps },
+      keys: typeof keys === 'string' ? partition.pending.keysWith(keys) : keys,
+      retry: id.retry,
+      timeoutMs,
+      asker: open,
+    });
+    return null;
+  }
+
+  #read(open: OpenRequest, operation: ProgramOperation, timeoutMs: number | null): void {
+    const { steps } = operation;
+    const { answer, isOpen } = open.asking();
+    const read = (): void => {
+      if (isOpen()) answer(writeAnswer('program', '', readProgram(this.#partition.state, steps)));
+    };
+    const run = scans(steps) ? (): void => this.#scans.push(read) : read;
+    if (operation.consistent) whenLinearized([this.#partition], consistentKeysOf(operation), { run, isOpen });
+    else run();
+    if (timeoutMs !== null && isOpen())
+      this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => answer(writeAnswer('program', '', { kind: 'timedOut' })));
+  }
+}
+
+function setsFlags(steps: readonly ProgramStep[]): boolean {
+  return allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
+}

@@ -1,0 +1,73 @@
+import { programLimits, type ProgramStep } from '@skerry/api';
+import { commandId, type CommandId } from '../command-id.ts';
+import { noteFeature, revisionsFeature } from '../features.ts';
+import { refusalOfGuardedWrite } from '../lock-regions/guard.ts';
+import type { Machine, Writes } from '../machine.ts';
+import { Budget, BudgetExceeded } from '../program/budget.ts';
+import { Evaluation } from '../program/evaluation.ts';
+import { guardedIntervals } from '../program/guarded.ts';
+import { stepsLayout, type ProgramResult } from '../program/layout.ts';
+import type { Rejection } from '../result.ts';
+
+/** A program that can write. It needs the feature `revisions`. */
+export interface ProgramCommand {
+  readonly kind: 'program';
+  readonly id: CommandId;
+  readonly steps: readonly ProgramStep[];
+}
+
+export const programs: Writes<ProgramCommand> = {
+  program: {
+    code: 100,
+    fields: { id: commandId, steps: stepsLayout },
+    read: (r) => ({ kind: 'program', id: commandId.read(r), steps: stepsLayout.read(r) }),
+    answer(machine, { steps }) {
+      noteFeature(revisionsFeature, machine.header);
+      const guarded = guardedIntervals(steps);
+      return (
+        unavailable(machine) ??
+        (guarded.length === 0 ? null : refusalOfGuardedWrite(machine, guarded)) ??
+        run(machine, steps, programLimits.writeResultBytesMax)
+      );
+    },
+  },
+};
+
+/** Runs a program without writes on the committed state. */
+export function readProgram(machine: Machine, steps: readonly ProgramStep[]): ProgramResult | Rejection {
+  return unavailable(machine) ?? run(machine, steps, programLimits.readResultBytesMax);
+}
+
+export const severalPartitions: Rejection = {
+  kind: 'rejected',
+  code: 'BAD_REQUEST',
+  detail: 'each partition counts its own revisions, so this operation needs a region with one partition',
+};
+
+export const withoutHistory: Rejection = {
+  kind: 'rejected',
+  code: 'HISTORY_DISABLED',
+  detail: 'this region records no history; turn it on with `skerry history enable`',
+};
+
+/** The receiving node has checked both, but a split or a change of the history can reach the log first. */
+function unavailable({ header }: Machine): Rejection | null {
+  if (header.split.modulus > 0) return severalPartitions;
+  return header.history.isEnabled ? null : withoutHistory;
+}
+
+function run(machine: Machine, steps: readonly ProgramStep[], resultBytesMax: number): ProgramResult | Rejection {
+  const evaluation = new Evaluation(machine, new Budget(resultBytesMax));
+  try {
+    evaluation.run(steps);
+  } catch (error) {
+    if (error instanceof BudgetExceeded) return { kind: 'rejected', code: 'TXN_TOO_LARGE', detail: error.message };
+    throw error;
+  }
+  const { overlay, results, failures } = evaluation;
+  const { term, history } = machine.header;
+  if (failures.length > 0) return { kind: 'program', revision: history.revision, term, results: [], failures };
+  const { revision } = overlay;
+  overlay.commit();
+  return { kind: 'program', revision, term, results: results.filter((one) => one.kind !== 'native'), failures };
+}

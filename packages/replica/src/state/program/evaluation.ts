@@ -1,0 +1,250 @@
+import type {
+  BranchStep,
+  Compare,
+  Condition,
+  DeleteStep,
+  IntervalRead,
+  KeyState,
+  LockStep,
+  ProgramStep,
+  PutStep,
+  StepFailure,
+  StepFailureReason,
+  StepResult,
+} from '@skerry/api';
+import { scanInterval, statesIn, unreadable, type States } from '../history/interval-reader.ts';
+import { Selector } from '../history/selection.ts';
+import { afterLock, afterPut, afterUnlock, type Holding } from '../leases/holding.ts';
+import type { Machine } from '../machine.ts';
+import type { Budget } from './budget.ts';
+import { compareHolds, holdsFor } from './conditions.ts';
+import { Overlay, type Contents, type Write } from './overlay.ts';
+
+/** The steps of programs, and the forms that only native transactions use. Those see every key and type, and report timestamps. */
+export type Step =
+  | Exclude<ProgramStep, BranchStep>
+  | (PutStep & { readonly isNative: true })
+  | { readonly kind: 'get'; readonly key: string }
+  | { readonly kind: 'deleteAnyType'; readonly key: string }
+  | {
+      readonly kind: 'branch';
+      readonly conditions: readonly (Condition | Compare)[];
+      readonly then: readonly Step[];
+      readonly otherwise: readonly Step[];
+    };
+
+/** The result of a native step. `write` is the overlay's latest write of the key after the step. */
+export interface NativeResult {
+  readonly kind: 'native';
+  readonly key: string;
+  readonly isRead: boolean;
+  readonly write: Write | null;
+}
+
+type Result = StepResult | NativeResult;
+type Failure = Omit<StepFailure, 'step'>;
+
+const noEntries: StepResult = { kind: 'entries', entries: [], count: 0, more: false };
+
+/** Each step through a key's history decodes a chunk, which takes as long as scanning this many keys. */
+const pastValueCost = 16;
+
+const holdingFailures = {
+  noSession: 'sessionNotFound',
+  lockDelay: 'lockDelay',
+  heldByOther: 'lockHeld',
+  notHolder: 'lockNotHeld',
+} as const;
+
+/**
+ * The engine of programs and native transactions. It runs steps on an overlay and changes nothing. The caller commits the overlay
+ * if there are no failures, so a request that fails leaves no trace (I14).
+ */
+export class Evaluation {
+  readonly overlay: Overlay;
+  /** One for each step that has succeeded, in order. */
+  readonly results: Result[] = [];
+  readonly failures: StepFailure[] = [];
+  readonly #machine: Machine;
+  readonly #budget: Budget;
+
+  constructor(machine: Machine, budget: Budget) {
+    this.#machine = machine;
+    this.#budget = budget;
+    this.overlay = new Overlay(machine, budget);
+  }
+
+  /** Throws `BudgetExceeded`. */
+  run(steps: readonly Step[]): this {
+    for (const step of steps) {
+      if (step.kind === 'branch') {
+        const succeeded = step.conditions.every((condition) => this.#heldInitially(condition));
+        this.results.push({ kind: 'branch', succeeded });
+        this.run(succeeded ? step.then : step.otherwise);
+        continue;
+      }
+      const end = this.#runStep(step);
+      if ('reason' in end) this.failures.push({ step: this.results.length + this.failures.length, ...end });
+      else this.results.push(end);
+    }
+    return this;
+  }
+
+  #runStep(step: Exclude<Step, { kind: 'branch' }>): Result | Failure {
+    switch (step.kind) {
+      case 'put':
+        return this.#violationOf(step.onlyIf) ?? this.#put(step);
+      case 'delete':
+        return this.#violationOf(step.onlyIf) ?? this.#delete(step);
+      case 'read':
+        return this.#read(step.read);
+      case 'assert': {
+        const { holds, state } = this.#check(step.condition, this.overlay.statesIn(step.condition.interval));
+        return holds ? this.#report(withoutValue(state)) : this.#violation(state);
+      }
+      case 'lock':
+        return this.#lock(step);
+      case 'get':
+        if (isOtherType(this.overlay.contentsOf(step.key))) return failure('wrongType');
+        return { kind: 'native', key: step.key, isRead: true, write: this.overlay.writeOf(step.key) };
+      case 'deleteAnyType':
+        this.overlay.delete(step.key);
+        return { kind: 'native', key: step.key, isRead: false, write: null };
+    }
+  }
+
+  /** The order of the checks decides which error a native transaction or an etcd client gets. */
+  #put(step: PutStep & { readonly isNative?: true }): Result | Failure {
+    const { key, report, isNative = false } = step;
+    const before = this.overlay.contentsOf(key);
+    const holding = this.#holdingAfter(step, before);
+    if (holding === 'noLease') return failure('leaseNotFound');
+    const refusal = this.#refusalOfWrite(before, step.value);
+    if (refusal !== null) return refusal;
+    const value = step.value ?? before.value;
+    if (value === null || (step.keepLease === true && before.type === null)) return failure('keyNotFound');
+    const previous = report === 'previous' ? this.overlay.stateOf(key) : null;
+    const flags = step.value === null ? before.flags : flagsOf(step);
+    const write = this.overlay.put(key, before, { value, flags, holding, namedLease: step.lease ?? null, isNative });
+    if (isNative) return { kind: 'native', key, isRead: false, write };
+    return this.#report(report === 'written' ? withoutValue(this.overlay.stateOf(key)) : previous);
+  }
+
+  #holdingAfter(step: PutStep & { readonly isNative?: true }, before: Contents): Holding | 'noLease' {
+    const { lease = null } = step;
+    if (step.keepLease === true) return { lease: before.lease, lockIndex: 0 };
+    // Logs of earlier versions attach keys to a lease that is over but not yet removed.
+    if (step.isNative === true && lease !== null)
+      return this.#machine.leases.find(lease) === null ? 'noLease' : { lease, lockIndex: 0 };
+    return afterPut(this.#machine, before, lease);
+  }
+
+  #lock(step: LockStep): Result | Failure {
+    const { key, value } = step;
+    const before = this.overlay.contentsOf(key);
+    const holding =
+      step.action === 'acquire' ? afterLock(this.#machine, step, before) : afterUnlock(before, step.session);
+    if (typeof holding === 'string') return failure(holdingFailures[holding]);
+    const refusal = this.#refusalOfWrite(before, value);
+    if (refusal !== null) return refusal;
+    this.overlay.put(key, before, { value, flags: flagsOf(step), holding, namedLease: null, isNative: false });
+    return this.#report(withoutValue(this.overlay.stateOf(key)));
+  }
+
+  /** The node that received the request checked the size too, but the leader's limit can differ. */
+  #refusalOfWrite(before: Contents, value: Uint8Array | null): Failure | null {
+    const written = value ?? before.value;
+    if (written !== null && !this.#machine.values.hasRoomFor(written)) return failure('valueTooLarge');
+    return isOtherType(before) ? failure('wrongType') : null;
+  }
+
+  #delete({ interval, report }: DeleteStep): Result | Failure {
+    if (interval.end === undefined && isOtherType(this.overlay.contentsOf(interval.key))) return failure('wrongType');
+    const keys: string[] = [];
+    const entries: KeyState[] = [];
+    for (const state of this.overlay.statesIn(interval)) {
+      if (state === undefined) continue;
+      this.#budget.scan();
+      this.#budget.delete(state.key);
+      keys.push(state.key);
+      if (report === 'previous') entries.push(this.#budget.report(state));
+    }
+    for (const key of keys) this.overlay.delete(key);
+    return { kind: 'entries', entries, count: keys.length, more: false };
+  }
+
+  #read(read: IntervalRead): Result | Failure {
+    const { revision = null } = read;
+    const problem = revision === null ? null : unreadable(this.#machine.header.history, revision);
+    if (problem !== null) return failure(problem);
+    const selector = new Selector(read);
+    for (const state of revision === null ? this.overlay.statesIn(read) : this.#pastStates(read, revision)) {
+      if (state === undefined) continue;
+      this.#budget.scan();
+      // A purge has erased the value.
+      if (state.value === null && read.keysOnly !== true && read.countOnly !== true) return failure('compacted');
+      selector.add(state);
+      this.#budget.requireRoom(selector.bytes);
+    }
+    const { entries, count, more } = selector.result();
+    return { kind: 'entries', entries: entries.map((entry) => this.#budget.report(entry)), count, more };
+  }
+
+  *#pastStates(read: IntervalRead, revision: number): States {
+    const onKey = (isUnchanged: boolean): void => this.#budget.scan(isUnchanged ? 1 : pastValueCost);
+    for (const state of scanInterval(this.#machine, read, { revision, onKey })) {
+      if (state === undefined) this.#budget.scan(pastValueCost);
+      yield state;
+    }
+  }
+
+  #heldInitially(condition: Condition | Compare): boolean {
+    if ('kind' in condition) return compareHolds(this.#machine, condition);
+    return this.#check(condition, statesIn(this.#machine, condition.interval, null)).holds;
+  }
+
+  #violationOf(condition: Condition | undefined): Failure | null {
+    if (condition === undefined) return null;
+    const { holds, state } = this.#check(condition, this.overlay.statesIn(condition.interval));
+    return holds ? null : this.#violation(state);
+  }
+
+  #violation(state: KeyState | null): Failure {
+    const found = withoutValue(state);
+    return { reason: 'condition', found: found && this.#budget.report(found) };
+  }
+
+  /** `state` is the first register that violates the condition, or else the first one of the interval. */
+  #check(condition: Condition, states: States): { holds: boolean; state: KeyState | null } {
+    let first: KeyState | null = null;
+    for (const state of states) {
+      if (state === undefined) continue;
+      this.#budget.scan();
+      if (!holdsFor(this.#machine, condition, state)) return { holds: false, state };
+      first ??= state;
+    }
+    return { holds: first !== null || holdsFor(this.#machine, condition, null), state: first };
+  }
+
+  #report(entry: KeyState | null): StepResult {
+    return entry === null
+      ? noEntries
+      : { kind: 'entries', entries: [this.#budget.report(entry)], count: 1, more: false };
+  }
+}
+
+function failure(reason: StepFailureReason): Failure {
+  return { reason, found: null };
+}
+
+function isOtherType({ type }: Contents): boolean {
+  return type !== null && type !== 'register';
+}
+
+function flagsOf({ flags }: { readonly flags?: string }): bigint {
+  return flags === undefined ? 0n : BigInt(flags);
+}
+
+function withoutValue(state: KeyState | null): KeyState | null {
+  return state && { ...state, value: null };
+}

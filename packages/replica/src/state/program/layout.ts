@@ -1,0 +1,141 @@
+import {
+  sortTargets,
+  stepFailureReasons,
+  type Condition,
+  type IntervalRead,
+  type KeyInterval,
+  type KeyState,
+  type Operand,
+  type ProgramAnswer,
+  type ProgramStep,
+  type StepFailure,
+  type StepResult,
+} from '@skerry/api';
+import {
+  absentable,
+  bool,
+  bytes,
+  count,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+  union,
+  type Field,
+  type Fields,
+} from '../record.ts';
+
+/** A property that is either true or absent. */
+const flag: Field<true | undefined> = {
+  write: (w, value) => w.bool(value === true),
+  read: (r) => r.bool() || undefined,
+};
+
+const signed: Field<number> = {
+  write: (w, value) => w.bool(value < 0).varint(Math.abs(value)),
+  read: (r) => (r.bool() ? -r.varint() : r.varint()),
+};
+
+const intervalFields: Fields<KeyInterval> = { key: text, end: absentable(text) };
+const interval = record<KeyInterval>(intervalFields);
+
+const read = record<IntervalRead>({
+  ...intervalFields,
+  revision: absentable(count),
+  limit: absentable(count),
+  keysOnly: flag,
+  countOnly: flag,
+  sortBy: absentable(oneOf('sort target', sortTargets)),
+  descending: flag,
+  minModRevision: absentable(count),
+  maxModRevision: absentable(count),
+  minCreateRevision: absentable(count),
+  maxCreateRevision: absentable(count),
+});
+
+const condition = record<Condition>({
+  interval,
+  relation: oneOf('relation', ['=', '!=', '<', '>']),
+  operand: union<Operand>('operand', {
+    value: [0, { value: bytes }],
+    createRevision: [1, { number: signed }],
+    modRevision: [2, { number: signed }],
+    changeCount: [3, { number: signed }],
+    leaseNumber: [4, { decimal: text }],
+    session: [5, { session: text }],
+  }),
+  ifEmpty: absentable(bool),
+});
+
+/** A put without options is the most common step, and has a short form under this tag. */
+const plainPutTag = 6;
+
+export const stepsLayout: Field<readonly ProgramStep[]> = list<ProgramStep>({
+  write(w, step) {
+    if (step.kind === 'put' && step.value !== null && isPlain(step)) w.u8(plainPutTag).text(step.key).bytes(step.value);
+    else anyStep.write(w, step);
+  },
+  read: (r) => (r.skipU8(plainPutTag) ? { kind: 'put', key: r.text(), value: r.bytes() } : anyStep.read(r)),
+});
+
+function isPlain({ lease, keepLease, flags, onlyIf, report }: Extract<ProgramStep, { kind: 'put' }>): boolean {
+  return (lease ?? keepLease ?? flags ?? onlyIf ?? report) === undefined;
+}
+
+const anyStep: Field<ProgramStep> = union<ProgramStep>('step', {
+  read: [0, { read }],
+  put: [
+    1,
+    {
+      key: text,
+      value: optional(bytes),
+      lease: absentable(text),
+      keepLease: flag,
+      flags: absentable(text),
+      onlyIf: absentable(condition),
+      report: absentable(oneOf('report', ['previous', 'written'] as const)),
+    },
+  ],
+  delete: [2, { interval, onlyIf: absentable(condition), report: absentable(oneOf('report', ['previous'] as const)) }],
+  branch: [3, { conditions: list(condition), then: stepsLayout, otherwise: stepsLayout }],
+  assert: [4, { condition }],
+  lock: [
+    5,
+    {
+      action: oneOf('action', ['acquire', 'release']),
+      key: text,
+      value: bytes,
+      flags: absentable(text),
+      session: text,
+    },
+  ],
+});
+
+const keyState = record<KeyState>({
+  key: text,
+  value: optional(bytes),
+  createRevision: count,
+  modRevision: count,
+  changeCount: count,
+  lease: absentable(text),
+  flags: absentable(text),
+  lockIndex: absentable(count),
+});
+
+/** How a program ended. It has written nothing if there are failures. */
+export type ProgramResult = Pick<ProgramAnswer, 'kind' | 'revision' | 'term' | 'results' | 'failures'>;
+
+export const programResultFields: Fields<Omit<ProgramResult, 'kind'>> = {
+  revision: count,
+  term: count,
+  results: list(
+    union<StepResult>('step result', {
+      entries: [0, { entries: list(keyState), count, more: bool }],
+      branch: [1, { succeeded: bool }],
+    }),
+  ),
+  failures: list(
+    record<StepFailure>({ step: count, reason: oneOf('failure', stepFailureReasons), found: optional(keyState) }),
+  ),
+};

@@ -1,0 +1,168 @@
+import { inInterval, type KeyInterval, type KeyState } from '@skerry/api';
+import { assert, compareText } from '@skerry/base';
+import { registerFlags, registerValue, valueType, type Stamp, type ValueType } from '@skerry/crdt';
+import { currentState, statesIn, type States } from '../history/interval-reader.ts';
+import { putRegister, type Holding } from '../leases/holding.ts';
+import { deleteKey, type Machine } from '../machine.ts';
+import type { Budget } from './budget.ts';
+
+/** What a key holds, as far as a write depends on it. */
+export interface Contents extends Holding {
+  /** Null if the key does not exist. */
+  readonly type: ValueType | null;
+  /** Null unless the key holds a register. */
+  readonly value: Uint8Array | null;
+  readonly flags: bigint;
+}
+
+/** A put, or a delete if `value` is null. */
+export interface Write extends Contents {
+  readonly key: string;
+  /** True if the key did not exist at some point since the program began. */
+  readonly isNew: boolean;
+  /** The lease that the step named. `lease` can also be one that the key keeps. */
+  readonly namedLease: string | null;
+  /** The timestamps of a native transaction get their lease mark from the log entry, not from the write. */
+  readonly isNative: boolean;
+  /** The timestamp of a put, once it is committed. */
+  stamp: Stamp | null;
+}
+
+export interface Put {
+  readonly value: Uint8Array;
+  readonly flags: bigint;
+  readonly holding: Holding;
+  readonly namedLease: string | null;
+  readonly isNative: boolean;
+}
+
+const missing: Contents = { type: null, value: null, flags: 0n, lease: null, lockIndex: 0 };
+
+/** The writes of one program on top of the committed state, which stays unchanged until {@link commit}. */
+export class Overlay {
+  readonly #machine: Machine;
+  readonly #budget: Budget;
+  readonly #writes: Write[] = [];
+  /** The latest write of each key among the first `#indexed` writes. It is built on demand, so a single put never needs it. */
+  #latest: Map<string, Write> | null = null;
+  #indexed = 0;
+
+  constructor(machine: Machine, budget: Budget) {
+    this.#budget = budget;
+    this.#machine = machine;
+  }
+
+  /** The partition's revision after the commit. A key that is created and deleted again takes no revision. */
+  get revision(): number {
+    const { revision } = this.#machine.header.history;
+    if (this.#writes.length < 2) return revision + this.#writes.length;
+    for (const { key, value } of this.#latestWrites().values())
+      if (value !== null || currentState(this.#machine, key) !== null) return revision + 1;
+    return revision;
+  }
+
+  writeOf(key: string): Write | null {
+    return this.#writes.length === 0 ? null : (this.#latestWrites().get(key) ?? null);
+  }
+
+  contentsOf(key: string): Contents | Write {
+    const write = this.writeOf(key);
+    if (write !== null) return write;
+    const record = this.#machine.values.read(key);
+    const type = valueType(record?.value ?? null);
+    if (record === null || type === null) return missing;
+    const { value, lease, lockIndex = 0 } = record;
+    return { type, value: registerValue(value), flags: registerFlags(value), lease, lockIndex };
+  }
+
+  stateOf(key: string): KeyState | null {
+    const write = this.writeOf(key);
+    return write === null ? currentState(this.#machine, key) : this.#stateAfter(write);
+  }
+
+  /** The registers of the interval in key order. Items that are undefined mean nothing. */
+  *statesIn(interval: KeyInterval): States {
+    if (interval.end === undefined) return yield this.stateOf(interval.key) ?? undefined;
+    this.#budget.scan(this.#latestWrites().size);
+    const written = [...this.#latestWrites().values()]
+      .filter(({ key }) => inInterval(key, interval))
+      .sort((a, b) => compareText(a.key, b.key))
+      .map((write) => ({ key: write.key, state: this.#stateAfter(write) ?? undefined }));
+    let at = 0;
+    for (const state of statesIn(this.#machine, interval, null)) {
+      if (state === undefined) continue;
+      let isReplaced = false;
+      for (let next = written[at]; next !== undefined && compareText(next.key, state.key) <= 0; next = written[++at]) {
+        isReplaced = next.key === state.key;
+        yield next.state;
+      }
+      if (!isReplaced) yield state;
+    }
+    for (const { state } of written.slice(at)) yield state;
+  }
+
+  /** `before` is the result of {@link contentsOf}. */
+  put(key: string, before: Contents | Write, { value, flags, holding, namedLease, isNative }: Put): Write {
+    const { lease, lockIndex } = holding;
+    const isNew = before.type === null || ('isNew' in before && before.isNew);
+    const write: Write = {
+      key,
+      type: 'register',
+      value,
+      flags,
+      lease,
+      lockIndex,
+      isNew,
+      namedLease,
+      isNative,
+      stamp: null,
+    };
+    this.#writes.push(write);
+    return write;
+  }
+
+  delete(key: string): void {
+    this.#writes.push({ key, ...missing, isNew: true, namedLease: null, isNative: false, stamp: null });
+  }
+
+  /** Applies every write in its order, also one that a later write replaces, because logs of earlier versions were applied that way. */
+  commit(): void {
+    const machine = this.#machine;
+    for (const write of this.#writes) {
+      const { key, value, flags, lease, lockIndex } = write;
+      if (value === null) deleteKey(machine, key);
+      else if (!write.isNative) write.stamp = putRegister(machine, key, { value, flags, lease, lockIndex });
+      else {
+        const end = machine.values.write(key, { type: 'register', value, flags }, write.namedLease);
+        assert('stamp' in end, 'a checked write of a register cannot fail', { key });
+        write.stamp = end.stamp;
+      }
+    }
+  }
+
+  #latestWrites(): Map<string, Write> {
+    this.#latest ??= new Map();
+    for (; this.#indexed < this.#writes.length; this.#indexed++) {
+      const write = this.#writes[this.#indexed] as Write;
+      this.#latest.set(write.key, write);
+    }
+    return this.#latest;
+  }
+
+  /** Predicts the revisions that `History` assigns at the commit. */
+  #stateAfter({ key, value, flags, lease, lockIndex, isNew }: Write): KeyState | null {
+    if (value === null) return null;
+    const initial = currentState(this.#machine, key);
+    const modRevision = this.#machine.header.history.revision + 1;
+    return {
+      key,
+      value,
+      createRevision: isNew || initial === null ? modRevision : initial.createRevision,
+      modRevision,
+      changeCount: (initial?.changeCount ?? 0) + 1,
+      ...(lease !== null && { lease }),
+      ...(flags !== 0n && { flags: String(flags) }),
+      ...(lockIndex !== 0 && { lockIndex }),
+    };
+  }
+}
