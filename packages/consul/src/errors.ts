@@ -30,7 +30,7 @@ export function unsupported(feature: string): ConsulError {
 export function errorOf({ code, detail }: { readonly code: ErrorCode; readonly detail: string }): ConsulError {
   if (code === 'UNAUTHENTICATED') return new ConsulError(403, `ACL not found: ${detail}`);
   if (code === 'FORBIDDEN') return new ConsulError(403, `Permission denied: ${detail}`);
-  if ((code as string) === 'WRONG_LOCK_REGION') return new ConsulError(403, detail);
+  if (code === 'WRONG_LOCK_REGION') return new ConsulError(403, detail);
   if (code === 'NO_LEADER') return noLeader(detail);
   const { httpStatus, text } = errorEntry(code);
   const message = detail === '' ? text : `${text} ${detail}`;
