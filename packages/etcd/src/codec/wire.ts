@@ -48,13 +48,25 @@ export class MessageReader {
   }
 
   int(): number {
-    const { low, high } = this.#reader.int64();
-    return high * 2 ** 32 + (low >>> 0);
+    const reader = this.#reader;
+    const start = reader.pos;
+    const low = reader.uint32();
+    // Four bytes hold 28 bits.
+    if (reader.pos - start <= 4) return low;
+    reader.pos = start;
+    return Number(this.id());
   }
 
+  /** protobufjs would round the value whenever it cannot load its optional package `long`. */
   id(): bigint {
-    const { low, high } = this.#reader.int64();
-    return (BigInt(high) << 32n) | BigInt(low >>> 0);
+    const reader = this.#reader;
+    let value = 0n;
+    for (let shift = 0n; shift < 70n && reader.pos < reader.len; shift += 7n) {
+      const byte = reader.buf[reader.pos++] as number;
+      value |= BigInt(byte & 0x7f) << shift;
+      if (byte < 0x80) return BigInt.asIntN(64, value);
+    }
+    throw new Error('an integer is truncated or too long');
   }
 
   string(): string {
