@@ -37,7 +37,7 @@ export {
 } from './turn/replica-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export { answerQuery } from './reads/history-queries.ts';
-export { HistoryReader } from './state/history/reader.ts';
+export { replayAll } from './state/history/replay.ts';
 export { Replica } from './replica.ts';
 export { isOfKey, positionsOfKey } from './state/regions/seen-in.ts';
 export { closedWayBack, storedFacts, type StoredFacts } from './stored-facts.ts';

@@ -230,7 +230,7 @@ export class WatchStream implements StreamHandler<WatchRequest> {
     this.#progressAwaited ??= new Set();
     for (const watch of watches) {
       this.#progressAwaited.add(watch);
-      (watch.changes as FrontEndCall & { progress?(): void }).progress?.();
+      watch.changes.progress();
     }
   }
 

@@ -17,6 +17,7 @@ import type {
 } from '@skerry/api';
 import { isRead, isWrite } from '../codec.ts';
 import type { Wire } from '../wire.ts';
+import { intervalAnswer, intervalOperation } from './interval-arbitraries.ts';
 
 const text = fc.oneof(fc.string(), fc.string({ unit: 'binary', maxLength: 80 }));
 const bytes = fc.uint8Array({ maxLength: 300 });
@@ -173,6 +174,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
     { kind: kind('range'), ...historyQuery, after: text, changedOnly: fc.boolean() },
     { revision: uint, timeMs: uint, recordedOnly: fc.constant(true as const) },
   ),
+  intervalOperation,
   fc.record({ kind: kind('purge'), key: text }),
   fc.record({ kind: kind('historyStatus') }),
   fc.record({ kind: kind('setHistory'), enabled: fc.boolean() }),
@@ -351,6 +353,7 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
     timeout: fc.boolean(),
   }),
   fc.record({ kind: kind('range'), entries: few(pastValue), next: nullable(text), timeout: fc.boolean() }),
+  intervalAnswer,
   fc.record({ kind: kind('historyStatus'), partitions: few(historyStatus) }),
   fc.record({
     kind: kind('lockRegions'),

@@ -9,7 +9,7 @@ import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts
 import { answerQuery, historyDisabled } from './history-queries.ts';
 import { readInterval, readKey, whenReadable, whenWithoutQuorum } from './interval-reads.ts';
 import { whenLinearized } from './lists.ts';
-import { refusalOfRevisions } from './revisions.ts';
+import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
 
 interface Call {
   readonly timeoutMs: number | null;
@@ -68,7 +68,13 @@ export class HistoryReads {
 
   #select(operation: RangeOperation, { timeoutMs, asking }: Call): void {
     const turn = this.#turn;
-    const refusal = refusalOfRevisions(turn);
+    whenHistoryBegun(turn, asking.isOpen, () => this.#beginSelect(operation, asking));
+    if (timeoutMs !== null && asking.isOpen())
+      turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
+  }
+
+  #beginSelect(operation: RangeOperation, asking: Asking): void {
+    const refusal = refusalOfRevisions(this.#turn);
     if (refusal !== null) return asking.answer(refusal);
     let hasBegun = false;
     const begin = (isLocal: boolean): void => {
@@ -78,14 +84,11 @@ export class HistoryReads {
       if (answer !== null) return asking.answer(answer);
       this.#jobs.push({ steps: this.#restarting(0, (one) => readInterval(one, operation, isLocal)), asking });
     };
-    if (operation.consistent) {
-      const partition = this.#partitions[0] as Partition;
-      const { isOpen } = asking;
-      whenReadable(partition, intervalOf(operation), { run: () => begin(false), isOpen });
-      if (operation.orStale === true) whenWithoutQuorum(partition, this.#startedMs, { run: () => begin(true), isOpen });
-    } else begin(true);
-    if (timeoutMs !== null && asking.isOpen())
-      turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
+    if (!operation.consistent) return begin(true);
+    const partition = this.#partitions[0] as Partition;
+    const { isOpen } = asking;
+    whenReadable(partition, intervalOf(operation), { run: () => begin(false), isOpen });
+    if (operation.orStale === true) whenWithoutQuorum(partition, this.#startedMs, { run: () => begin(true), isOpen });
   }
 
   *#answer(operation: HistoryQuery, scope: readonly PartitionId[]): Steps<Answer> {

@@ -18,5 +18,15 @@ export const severalCounters = {
 /** Why the region cannot serve such an operation; null: it can, once its history has begun. */
 export function refusalOfRevisions(turn: Turn): (Refusal & { readonly kind: 'error' }) | null {
   if (turn.slices.count > 1) return severalCounters;
-  return turn.mayUseHistory ? null : historyDisabled;
+  return turn.wantsHistory || (turn.mayUseHistory && turn.options.hasFrontEnd === true) ? null : historyDisabled;
+}
+
+const historyPollMs = 20;
+
+/** Runs `run` once this node has applied the start of the history. A front end can be called before that, as in a new region. */
+export function whenHistoryBegun(turn: Turn, isOpen: () => boolean, run: () => void): void {
+  if (turn.regionHistory().isEnabled || refusalOfRevisions(turn) !== null) return run();
+  turn.at(turn.now.monoMs + historyPollMs, () => {
+    if (isOpen()) whenHistoryBegun(turn, isOpen, run);
+  });
 }

@@ -7,8 +7,7 @@ import { RequestForwarder } from '../placement/request-forwarder.ts';
 import { afterOf, scopeOf, shortened } from '../placement/scope.ts';
 import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
 import { parseCursor } from '../reads/cursors.ts';
-import { historyDisabled } from '../reads/history-queries.ts';
-import { refusalOfRevisions } from '../reads/revisions.ts';
+import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { PeerRequests } from '../turn/peer-requests.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
@@ -127,7 +126,8 @@ export class RequestRouter {
     const { operation } = request;
     if (request.waitOnly === true) return open.answer(readAnswer(null, null));
     if (operation.kind === 'watch') return this.#watch(open, operation, route);
-    if (operation.kind === 'changes') return this.#changes(open, operation);
+    if (operation.kind === 'changes')
+      return whenHistoryBegun(this.#turn, open.asking().isOpen, () => this.#changes(open, operation));
     if (route === 'serve') return this.#serveStage.serve(open, request);
     const partitions = partitionsOf(open, this.#turn);
     const asking = this.#shownHere.before(request, open.asking());
@@ -159,7 +159,7 @@ export class RequestRouter {
 
   #changes(open: OpenRequest, operation: ChangesOperation): void {
     const { watches } = this.#parts;
-    const refusal = refusalOfRevisions(this.#turn) ?? (this.#turn.regionHistory().isEnabled ? null : historyDisabled);
+    const refusal = refusalOfRevisions(this.#turn);
     if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
     if (watches.count >= this.#turn.options.limits.watchersMax)
       return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);

@@ -1,3 +1,4 @@
+import { prefixInterval, rangeOperation } from '@skerry/protocol';
 import { nodeId } from '@skerry/base';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bootstrapToken, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
@@ -82,6 +83,8 @@ describe('the audit log', () => {
       { kind: 'list', prefix, after: '', limit: 10, consistent: true, keysOnly: false },
       { kind: 'watch', key: prefix, prefix: true, cursor: '' },
       { kind: 'conflicts', prefix, limit: 10 },
+      rangeOperation(prefixInterval(prefix), { consistent: true, staleReadPrefixes: [] }),
+      { kind: 'changes', ...prefixInterval(prefix) },
     ] as const;
     for (const operation of operations) expect(await audited(() => app.ask(operation))).toHaveLength(count);
   });

@@ -1,6 +1,6 @@
 import { hashText, utf8Decode } from '@skerry/base';
 import { stampToText } from '@skerry/crdt';
-import { answerQuery, HistoryReader, type Answer, type HistoryEntry, type Replica } from '@skerry/replica';
+import { answerQuery, replayAll, type Answer, type HistoryEntry, type Replica } from '@skerry/replica';
 import type { Committed } from '../observer.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
@@ -91,23 +91,19 @@ function checkReplay(state: State, report: Report): void {
   let last = oldestRevision;
   // Reading a range walks the changes of every key, so reading all of them would take quadratic time.
   let untilCheck = 0;
-  const steps = new HistoryReader(state).replay(
-    '',
-    oldestRevision,
-    ({ change: { key, revision, previous }, version }) => {
-      if (revision > last && untilCheck-- === 0) {
-        compare(last);
-        untilCheck = 20;
-      }
-      last = revision;
-      const [before, replaced] = [replayed.get(key), previous === null ? undefined : stampToText(previous.stamp)];
-      if (before !== replaced)
-        report('history replay', `revision ${revision} replaces ${replaced} of ${key}, not ${before}`);
-      if (version === null) replayed.delete(key);
-      else replayed.set(key, stampToText(version.stamp));
-    },
-  );
-  Array.from(steps);
+  for (const { change, version } of replayAll(state, oldestRevision)) {
+    const { key, revision, previous } = change;
+    if (revision > last && untilCheck-- === 0) {
+      compare(last);
+      untilCheck = 20;
+    }
+    last = revision;
+    const [before, replaced] = [replayed.get(key), previous === null ? undefined : stampToText(previous.stamp)];
+    if (before !== replaced)
+      report('history replay', `revision ${revision} replaces ${replaced} of ${key}, not ${before}`);
+    if (version === null) replayed.delete(key);
+    else replayed.set(key, stampToText(version.stamp));
+  }
   compare(latest);
 }
 

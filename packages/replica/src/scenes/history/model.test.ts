@@ -1,7 +1,7 @@
 import { SeededRandom, utf8Encode } from '@skerry/base';
 import type { TxnOperation } from '@skerry/api';
 import { expect, it } from 'vitest';
-import { HistoryReader } from '../../state/history/reader.ts';
+import { replayAll } from '../../state/history/replay.ts';
 import { changesOf, rangeOf, textOf, withHistory, type Ask } from '../../testing/history.ts';
 import { split } from '../../testing/splits.ts';
 import type { World } from '../../testing/world.ts';
@@ -58,13 +58,11 @@ it('ranges, histories and the replay of changes agree with a naive model', () =>
   for (const key of keys) expect(changesOf(ask, key, { limit: 17 }).map(textOf)).toEqual(valuesOf(key, states));
 
   const replayed = new Map(states[99]?.state);
-  const reader = new HistoryReader(world.replica('n1').partitionsForTests[0]!.state);
-  const steps = reader.replay('', 101, ({ change, version }) => {
+  for (const { change, version } of replayAll(world.replica('n1').partitionsForTests[0]!.state, 101)) {
     expect(change.previous === null ? undefined : textOf(change.previous)).toBe(replayed.get(change.key));
     if (version === null) replayed.delete(change.key);
     else replayed.set(change.key, textOf(version) ?? '');
-  });
-  Array.from(steps);
+  }
   expect(replayed).toEqual(states.at(-1)?.state);
 });
 

@@ -23,6 +23,9 @@ const change = fc.record({
       stamp,
       value: orNull(fc.uint8Array()),
       isLeased: fc.boolean(),
+      lease: fc.constantFrom(undefined, 'etcd.1f'),
+      flags: fc.constantFrom(undefined, '18446744073709551615'),
+      lockIndex: fc.constantFrom(undefined, 300),
     }),
   ),
 });

@@ -94,22 +94,6 @@ export class HistoryReader {
     }
   }
 
-  /** Calls `visit` for each change of a key under `prefix` after `revision`, oldest first, until the latest one. */
-  *replay(prefix: string, revision: number, visit: (event: HistoryEvent) => void): Steps<void> {
-    const { log, facts } = this.#history;
-    let name = log.chunkBefore(nameFrom(revision + 1))?.name.slice(0, 12) ?? nameFrom(facts.firstStored);
-    for (let seen = revision; ; yield) {
-      this.#require(seen + 1);
-      const [next] = log.chunksAfter(name);
-      if (next === undefined) return;
-      const chunk = decodeChunk(next.bytes);
-      for (const change of this.#changesIn(chunk, prefix))
-        if (change.revision > revision) visit({ change, version: yield* this.versionAt(change.key, change.revision) });
-      name = next.name;
-      seen = Math.max(seen, chunk.lastRevision);
-    }
-  }
-
   /** The latest revision that was committed at or before `timeMs`. */
   revisionAt(timeMs: number): number {
     const { facts, log } = this.#history;

@@ -1,3 +1,4 @@
+import { assertPresent } from '@skerry/base';
 import { intervalBytesMax } from '@skerry/api';
 import type { Machine } from '../machine.ts';
 import { nameFrom } from './change-log.ts';
@@ -58,6 +59,18 @@ export function* replayPage(machine: Machine, request: ReplayRequest): Steps<Rep
     if (version === undefined) yield;
   }
   return { events, revision };
+}
+
+/** Every change after `revision`, page by page as a watch gets them. The state must not change meanwhile. */
+export function* replayAll(machine: Machine, revision: number): Generator<RevisionEvent, void, undefined> {
+  for (let after = revision; after < machine.header.history.revision;) {
+    const steps = replayPage(machine, { after, isWatched: machine.owns, room: { events: 50, bytes: 64 * 1_024 } });
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    const page = assertPresent(step.value, 'a revision fits a page');
+    yield* page.events;
+    after = page.revision;
+  }
 }
 
 function before(all: readonly RevisionEvent[], revision: number): ReplayPage | null {

@@ -1,0 +1,221 @@
+import { describe, expect, it, vi } from 'vitest';
+import { RevisionWatcher } from '../../reads/revision-watcher.ts';
+import { restoreGap } from '../../state/history/facts.ts';
+import {
+  allKeys,
+  changes,
+  compact,
+  eventsOf,
+  pagesOf,
+  select,
+  seenBy,
+  withRevisions,
+  writeAll,
+} from '../../testing/intervals.ts';
+import { split } from '../../testing/splits.ts';
+import { set, type Call, type World } from '../../testing/world.ts';
+
+function resume(world: World, node: string, call: Call): void {
+  world.watchersRead = true;
+  world.linkEvent(node, (replica, now) => replica.watchReady(call.handle, now));
+  world.run(100);
+}
+
+/** Counts the scans of a node's store whose range begins with a record of the kind `letter`. */
+function scansOf(world: World, letter: string): () => number {
+  const { store, keys } = world.replica('n1').partitionsForTests[0]!.state;
+  const scan = vi.spyOn(store, 'scan');
+  const from = letter === 'feed' ? keys.feed(0).slice(0, -12) : keys.range(letter).from;
+  return () => scan.mock.calls.filter(([range]) => range.from.startsWith(from)).length;
+}
+
+describe('a watch of changes', () => {
+  it('begins with a page without events, and then reports each revision', () => {
+    const { world, ask } = withRevisions();
+    ask(set('a', '1'));
+    const [past, now] = [
+      world.call('n1', changes({ key: 'a', fromRevision: 1 })),
+      world.call('n1', changes({ key: 'a' })),
+    ];
+    ask(writeAll([['a', null]]));
+    world.run(5);
+    expect(past.answers[0]).toMatchObject({ events: [], revision: 0, latestRevision: 2 });
+    expect(now.answers[0]).toMatchObject({ events: [], revision: 2 });
+    expect([seenBy(past), seenBy(now)]).toEqual([['2 a=1', '3 a=null'], ['3 a=null']]);
+    expect(eventsOf(now)[0]).toMatchObject({ deleted: true });
+  });
+
+  it('sends no second page of events before its client is ready, and holds no news for a stalled client', () => {
+    const { world, ask } = withRevisions();
+    world.watchersRead = false;
+    const call = world.call('n1', changes(allKeys));
+    for (const value of ['2', '3', '4']) ask(set('a', value));
+    world.replica('n1').watchProgress(call.handle);
+    world.run(2_000);
+    expect(seenBy(call)).toEqual(['2 a=2']);
+    const replays = scansOf(world, 'H');
+    resume(world, 'n1', call);
+    expect(replays()).toBeGreaterThan(0);
+    expect(seenBy(call)).toEqual(['2 a=2', '3 a=3', '4 a=4']);
+    expect(call.answer).toMatchObject({ progress: true, revision: 4 });
+  });
+
+  it('reports progress periodically while only other keys change', () => {
+    const { world, ask } = withRevisions();
+    const call = world.call('n1', changes({ key: 'a', progressEveryMs: 1_000 }));
+    ask(set('b', '1'));
+    world.run(2_600);
+    expect(pagesOf(call).slice(1)).toMatchObject([1, 2].map(() => ({ events: [], progress: true, revision: 2 })));
+  });
+
+  it('shows only the keys within the given prefixes', () => {
+    const { world, ask } = withRevisions();
+    const both = writeAll([
+      ['a/1', 'x'],
+      ['b/1', 'x'],
+    ]);
+    ask(both);
+    const call = world.call('n1', changes({ ...allKeys, fromRevision: 1, within: ['b/'], keysOnly: true }));
+    world.run(5);
+    for (const one of [set('a/1', 'y'), both]) ask(one);
+    expect(seenBy(call)).toEqual(['2 b/1=null', '4 b/1=null']);
+  });
+
+  it('neither skips nor repeats a revision across a snapshot', () => {
+    const { world } = withRevisions({ limits: { logKeepEntries: 5 } });
+    const leader = world.awaitLeader();
+    const node = leader === 'n2' ? 'n3' : 'n2';
+    const write = (key: string, value: string) => world.settle(world.call(leader, set(key, value)));
+    const [busy, idle] = [world.call(node, changes({ key: 'a' })), world.call(node, changes({ key: 'b' }))];
+    write('b', 'first');
+    write('a', '3');
+    write('a', '4');
+    world.run(100);
+    // The idle watch has sent nothing since revision 2, but it has missed nothing either.
+    world.settle(world.call(leader, compact(4)));
+    world.isolate(node);
+    const later = Array.from({ length: 40 }, (_, i) => String(i + 5));
+    for (const value of later) write('a', value);
+    world.run(3_000);
+    expect(busy.answer).toMatchObject({ behind: true });
+    world.heal();
+    world.run(3_000);
+    write('b', 'last');
+    world.run(100);
+    expect(world.replica(leader).metrics()['snapshot_sent_bytes_total']).toBeGreaterThan(0);
+    expect(seenBy(busy)).toEqual(['3', '4', ...later].map((value) => `${value} a=${value}`));
+    expect(seenBy(idle)).toEqual(['2 b=first', '45 b=last']);
+    expect(busy.answer).not.toHaveProperty('behind');
+  });
+
+  it('replays a frequently written key without walking its chain for every event', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1, limits: { snapshotChunkBytes: 1_000 } });
+    for (let i = 0; i < 400; i++) ask(set(`k${i % 20}`, String(i)));
+    const scans = scansOf(world, 'K');
+    const call = world.call('n1', changes({ ...allKeys, fromRevision: 1 }));
+    world.until(() => eventsOf(call).length === 400);
+    expect(seenBy(call)).toEqual(Array.from({ length: 400 }, (_, i) => `${i + 2} k${i % 20}=${i}`));
+    expect(scans()).toBe(0);
+  });
+});
+
+describe('a watch of changes ends', () => {
+  it('with the compacted revision if it starts below it', () => {
+    const { world, ask } = withRevisions();
+    for (const value of ['2', '3', '4']) ask(set('a', value));
+    ask(compact(3));
+    const [below, at] = [2, 3].map((fromRevision) =>
+      world.call('n1', changes({ key: 'a', fromRevision, previous: true })),
+    );
+    world.run(10);
+    expect(below?.answers).toMatchObject([{ events: [] }, { kind: 'compacted', compactRevision: 3 }]);
+    expect(eventsOf(at!).map(({ previous }) => previous?.modRevision)).toEqual([undefined, 3]);
+    expect(world.replica('n1').metrics()['watches_open']).toBe(1);
+  });
+
+  it('when trimming overtakes a stalled client, and a new one can start where it says', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1, limits: { historyBytesMax: 20_000 } });
+    world.watchersRead = false;
+    const call = world.call('n1', changes(allKeys));
+    for (let i = 0; i < 50; i++) ask(set('a', 'v'.repeat(1_000)));
+    world.run(2_000);
+    resume(world, 'n1', call);
+    expect(eventsOf(call)).toHaveLength(1);
+    const fromRevision = call.answer?.kind === 'compacted' ? call.answer.compactRevision : 0;
+    const again = world.call('n1', changes({ ...allKeys, fromRevision }));
+    world.run(100);
+    expect(eventsOf(again).map(({ modRevision }) => modRevision)).toEqual(
+      Array.from({ length: 52 - fromRevision }, (_, i) => fromRevision + i),
+    );
+  });
+
+  it('before a purged value, even one that was queued for it', () => {
+    const { world, ask } = withRevisions();
+    world.watchersRead = false;
+    const queued = world.call('n1', changes(allKeys));
+    for (const one of [set('b', '2'), set('b', '3'), set('a', 'secret'), set('a', 'public')]) ask(one);
+    ask({ kind: 'purge', key: 'a' });
+    resume(world, 'n1', queued);
+    const after = world.call('n1', changes({ ...allKeys, fromRevision: 5, previous: true }));
+    const keysOnly = world.call('n1', changes({ ...allKeys, fromRevision: 4, keysOnly: true }));
+    world.run(10);
+    expect(seenBy(queued)).toEqual(['2 b=2', '3 b=3']);
+    expect(queued.answer).toMatchObject({ kind: 'compacted', compactRevision: 5 });
+    expect(eventsOf(after).map(({ previous }) => previous)).toEqual([undefined]);
+    expect(seenBy(keysOnly)).toEqual(['4 a=null', '5 a=null']);
+  });
+
+  it('when a restore skips the revision that it waits for', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1 });
+    ask(set('a', '2'));
+    world.run(1_000);
+    world.crash('n1');
+    world.start('n1', { restoredAs: 77 });
+    const call = world.call('n1', changes({ key: 'a', fromRevision: 10 }));
+    ask(set('a', 'restored'));
+    world.run(100);
+    expect(seenBy(call)).toEqual([]);
+    expect(call.answer).toMatchObject({ kind: 'compacted', compactRevision: 2 + restoreGap });
+    expect(ask(select({ key: 'a', revision: 2 }))).toMatchObject({ code: 'HISTORY_TRIMMED' });
+  });
+
+  it('when history is switched off, or the partition splits', () => {
+    for (const code of ['HISTORY_DISABLED', 'BAD_REQUEST']) {
+      const { world, ask } = withRevisions();
+      const call = world.call('n1', changes(allKeys));
+      if (code === 'BAD_REQUEST') split(world, 2);
+      else ask({ kind: 'setHistory', enabled: false });
+      world.run(100);
+      expect(call.answer).toMatchObject({ code });
+    }
+  });
+});
+
+describe('the cost of watches', () => {
+  it('does not include idle ones in a write', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1 });
+    for (let i = 0; i < 1_000; i++)
+      for (const end of [{}, { end: `k${i}0` }, { end: `k${i}/x` }])
+        world.call('n1', changes({ key: `k${i}/`, ...end }));
+    world.run(5);
+    const touched = (['accepts', 'nextPage'] as const).map((name) => vi.spyOn(RevisionWatcher.prototype, name));
+    ask(set('k7/y', 'x'));
+    expect(touched.map((spy) => spy.mock.calls.length)).toEqual([1, 1]);
+    for (const spy of touched) spy.mockRestore();
+  });
+
+  it('includes no replay for new ones, however long their first page waits', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1 });
+    world.piecesPerTurn = 2;
+    const [feedScans, historyScans] = [scansOf(world, 'feed'), scansOf(world, 'H')];
+    const native = Array.from({ length: 100 }, () =>
+      world.call('n1', { kind: 'watch', key: 'a', prefix: false, cursor: null }),
+    );
+    const byRevision = Array.from({ length: 100 }, () => world.call('n1', changes({ key: 'a' })));
+    for (const value of ['2', '3', '4']) ask(set('a', value));
+    world.run(1_000);
+    expect([feedScans(), historyScans()]).toEqual([0, 0]);
+    expect(native.at(-1)?.answers.flatMap((page) => (page.kind === 'watch' ? page.events : []))).toHaveLength(3);
+    expect(seenBy(byRevision.at(-1)!)).toEqual(['2 a=2', '3 a=3', '4 a=4']);
+  });
+});
