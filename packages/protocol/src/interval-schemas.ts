@@ -1,3 +1,4 @@
+import { isWellFormed } from '@skerry/base';
 import {
   sortTargets,
   type Answer,
@@ -18,7 +19,7 @@ export type ShapeOf<T> = {
 };
 type Kinds<T extends { readonly kind: string }> = z.ZodType<T> & z.core.$ZodTypeDiscriminable;
 
-const text = z.string();
+const text = z.string().refine(isWellFormed);
 const uint = z.int().min(0);
 const flag = z.literal(true).exactOptional();
 const within = z.array(text).exactOptional();

@@ -282,9 +282,11 @@ async function bodyOf(response: Response): Promise<string> {
 
 describe('over WebSocket', () => {
   test('every operation has a row', () => {
-    const { options } = operationSchema as unknown as { options: z.ZodObject<{ kind: z.ZodLiteral<string> }>[] };
+    type Schema = z.ZodObject<{ kind: z.ZodLiteral<string> }> | { readonly options: readonly Schema[] };
+    const kindsOf = (schema: Schema): string[] =>
+      'options' in schema ? schema.options.flatMap(kindsOf) : [schema.shape.kind.value];
     const withRows = Object.entries(operations).filter(([, rows]) => rows.length > 0);
-    expect(new Set(withRows.map(([kind]) => kind))).toEqual(new Set(options.map(({ shape }) => shape.kind.value)));
+    expect(new Set(withRows.map(([kind]) => kind))).toEqual(new Set(kindsOf(operationSchema as unknown as Schema)));
   });
 
   const rows = Object.entries(operations).flatMap(([kind, its]) => its.map((row, at) => [kind, at, ...row] as const));
