@@ -73,6 +73,8 @@ export interface HistoryEntry {
   readonly value: Uint8Array | null;
   /** The version that the change gave the key. */
   readonly version: string;
+  /** Consul's flags of the value, in decimal. They are absent if they are 0. */
+  readonly flags?: string;
   /** True if the change deleted the register. */
   readonly deleted: boolean;
   /** True if a purge has removed the value. */

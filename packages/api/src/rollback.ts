@@ -39,6 +39,8 @@ export interface RollbackChange {
   readonly version: string | null;
   /** The value to restore; null: the key is deleted. */
   readonly to: Uint8Array | null;
+  /** The flags to restore, unless they are 0. */
+  readonly flags?: string;
 }
 
 /** A key that differs from its past value, but that a prefix rollback leaves unchanged. */
@@ -192,10 +194,11 @@ async function planOf(ask: AskOperation, request: RollbackRequest): Promise<Plan
     );
   const purged = entries.find((entry) => entry.purged);
   if (purged !== undefined) return purgedFailure(purged.key, purged.modRevision);
-  const changes = entries.map(({ key, value, current }) => ({
+  const changes = entries.map(({ key, value, current, flags }) => ({
     key,
     from: current?.value ?? null,
     to: value,
+    ...(flags !== undefined && { flags }),
     version: current?.version ?? null,
   }));
   return {
@@ -226,10 +229,15 @@ async function undoPlan(ask: AskOperation, { key, ifVersion }: RollbackRequest):
     if (differences[0]?.otherType === true) return otherTypeFailure(key);
   }
   const [from, to] = [latest.value, previous.value];
+  const { flags } = previous;
   const version = latest.deleted ? null : latest.version;
-  const isSame = from !== null && to !== null && equalBytes(from, to);
+  const isSame = from !== null && to !== null && equalBytes(from, to) && latest.flags === flags;
   const isExpected = ifVersion === undefined || ifVersion === version;
-  return { changes: isSame ? [] : [{ key, from, to, version }], skipped: [], isExpected };
+  return {
+    changes: isSame ? [] : [{ key, from, to, version, ...(flags !== undefined && { flags }) }],
+    skipped: [],
+    isExpected,
+  };
 }
 
 function batchesOf(changes: readonly RollbackChange[], limits: RollbackRequest['limits']): RollbackChange[][] {
@@ -258,8 +266,8 @@ function transactionOf(changes: readonly RollbackChange[], message: string | und
   return {
     kind: 'txn',
     compares: changes.map(({ key, version }): Compare => ({ kind: 'version', key, relation: '=', version })),
-    then: changes.map(({ key, to }): TxnOperation =>
-      to === null ? { kind: 'delete', key } : { kind: 'set', key, value: to },
+    then: changes.map(({ key, to, flags }): TxnOperation =>
+      to === null ? { kind: 'delete', key } : { kind: 'set', key, value: to, ...(flags !== undefined && { flags }) },
     ),
     otherwise: [],
     ...(message !== undefined && { message }),

@@ -1,7 +1,20 @@
-import { utf8Decode, utf8Encode } from '@skerry/base';
+import { ByteReader, ByteWriter, replicaId, utf8Decode, utf8Encode } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareStamps, dotToText, equalDots, registerValue, type Value } from './index.ts';
+import {
+  compareStamps,
+  decodeOperation,
+  decodeValue,
+  dotToText,
+  encodeOperation,
+  encodeValue,
+  equalDots,
+  operationDelta,
+  prepareOperation,
+  registerFlags,
+  registerValue,
+  type Value,
+} from './index.ts';
 import { registerRequests, replicaCount, steps } from './testing/arbitraries.ts';
 import { Cluster, type HistoryEntry } from './testing/cluster.ts';
 import { isOvertaken, testLaws } from './testing/laws.ts';
@@ -63,5 +76,36 @@ describe('register', () => {
     cluster.write(1, { type: 'delete' }, { skewMs: 100 });
     cluster.settle();
     expect(cluster.members.map(({ state }) => view(state))).toEqual([null, null]);
+  });
+});
+
+describe('the flags of a register', () => {
+  const replica = replicaId(1);
+  const identity = { dot: { replica, sequence: 1 }, stamp: { wallMs: 1, counter: 0, replica } };
+
+  function encoded(flags: bigint | undefined): { operation: Uint8Array; value: Uint8Array } {
+    const op = prepareOperation(null, { ...set('v'), flags }, identity)!;
+    const [operation, value] = [new ByteWriter(), new ByteWriter()];
+    encodeOperation(operation, op);
+    encodeValue(value, operationDelta(op));
+    return { operation: operation.finish(), value: value.finish() };
+  }
+
+  it('keep all 64 bits in operations and in states', () => {
+    fc.assert(
+      fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (flags) => {
+        const { operation, value } = encoded(flags);
+        expect(registerFlags(operationDelta(decodeOperation(new ByteReader(operation))))).toBe(flags);
+        expect(registerFlags(decodeValue(new ByteReader(value)))).toBe(flags);
+      }),
+    );
+  });
+
+  it('leave the encoding as version 0.2 reads it if they are 0', () => {
+    expect(encoded(0n)).toEqual(encoded(undefined));
+  });
+
+  it.each([-1n, 2n ** 64n])('cannot be %s', (flags) => {
+    expect(() => encoded(flags)).toThrow(RangeError);
   });
 });

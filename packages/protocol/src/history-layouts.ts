@@ -43,6 +43,7 @@ const change = record<HistoryEntry>('change of a key', {
   deleted: bool,
   purged: bool,
   baseline: bool,
+  flags: optional(text),
 });
 const current = record<NonNullable<RangeEntry['current']>>('current value', { value: bytesOrNil, version: textOrNil });
 const pastValue = record<RangeEntry>('past value', {

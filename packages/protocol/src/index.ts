@@ -76,4 +76,4 @@ export {
 export type { HttpChange, HttpHistoryResponse, HttpRollbackResponse } from './http-history.ts';
 export { httpFaces, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
-export { hasFlags, isFlags } from '@skerry/api';
+export { hasFlags, isFlags, noKey } from '@skerry/api';

@@ -264,6 +264,7 @@ const change = z.strictObject({
   deleted: z.boolean(),
   purged: z.boolean(),
   baseline: z.boolean(),
+  flags: text.exactOptional(),
 });
 const pastValue = txnResult.extend({
   ...keyStateShape,

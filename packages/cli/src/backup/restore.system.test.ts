@@ -124,3 +124,19 @@ test('into a new region texts go together, and one by one where somebody has mad
     'c then',
   ]);
 });
+
+test.each([{ mode: 'merge' }, { mode: 'rewind' }, { isNew: true }] as const)(
+  'flags are restored with %o',
+  async (how) => {
+    const db = new MemoryDatabase();
+    const flags = '18446744073709551615';
+    await restored(
+      [
+        { key: 'a', value: 'v', version: '1', flags },
+        { key: 'b', value: 'v', version: '1' },
+      ],
+      { db, ...how },
+    );
+    expect([db.values.size, [...db.flags]]).toEqual([2, [['a', flags]]]);
+  },
+);

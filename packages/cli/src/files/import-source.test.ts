@@ -117,6 +117,22 @@ describe('kv import', () => {
     expect(await imported(format(port), '--prefix', 'old/')).toEqual([0, ['old/app/port=8080'], '']);
   });
 
+  test("keeps all 64 bits of Consul's flags, also through Skerry's own export", async () => {
+    const flags = { max: '18446744073709551615', odd: '9007199254740993', small: '42' };
+    const entries = Object.entries({ ...flags, none: '0' }).map(
+      ([key, value]) => `{"key":"${key}","flags":${value},"value":"dg=="}`,
+    );
+    const [first, second] = [new MemoryDatabase(), new MemoryDatabase()];
+    await runCli(['kv', 'import', '-'], testTerminal({ input: `[${entries.join()}]` }), first.connect);
+    const exported = testTerminal({});
+    await runCli(['kv', 'export', '-'], exported, first.connect);
+    // Without the first and the last line, as after a filter.
+    const input = `${exported.printed().split('\n').slice(1, -2).join('\n')}\n`;
+    await runCli(['kv', 'import', '-'], testTerminal({ input }), second.connect);
+    expect(Object.fromEntries(second.flags)).toEqual(flags);
+    expect([...second.values.values()].map(String)).toEqual(['v', 'v', 'v', 'v']);
+  });
+
   test('leaves out keys on an etcd lease, unless --with-leased is given', async () => {
     const input = etcdOf([...etcdEntries(port), { key: base64('svc'), value: base64('up'), lease: 7 }]);
     expect(await imported(input)).toEqual([0, ['app/port=8080'], expect.stringContaining('left out 1: attached to a')]);
@@ -135,6 +151,8 @@ describe('kv import', () => {
     ['[]', 0, 'the export has no keys'],
     ['{"header":{"revision":6}}', 0, 'the export has no keys'],
     [etcd([['a', Buffer.of()]]), 1, 'without --keys-only'],
+    ['[{"key":"a","flags":18446744073709551616,"value":""}]', 1, 'entry 1: "flags" must be an unsigned 64-bit integer'],
+    ['{"key":"a","value":"","consulFlags":-1}', 1, '"consulFlags" must be an unsigned 64-bit integer'],
     ['[{"key":"a","value":"ODA4MA=="}]', 1, 'entry 1: it has no "flags"'],
     [`${consul(port)}[{"key":"b","flags":0,"value":"a b"}]`, 1, 'entry 2: "value" is not valid base64'],
     [consul(port) + consul(port).slice(0, -4), 1, 'in line 13'],

@@ -112,7 +112,7 @@ export abstract class HistoryCalls extends ClusterCalls {
     return {
       ...rest,
       valid: !rest.timeout && (rest.outcome === 'applied' || rest.outcome === 'planned'),
-      changes: changes.map((change) => ({
+      changes: changes.map(({ flags: __, ...change }) => ({
         ...change,
         from: textOrBytes(change.from, form),
         to: textOrBytes(change.to, form),

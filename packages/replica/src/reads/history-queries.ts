@@ -101,13 +101,16 @@ function* arrivedLate(
 }
 
 function rangeEntry(key: string, version: Version | null): RangeEntry {
-  const { createRevision = 0, modRevision = 0, changeCount = 0 } = version ?? {};
-  return { key, ...shown(version), purged: version?.value === null, createRevision, modRevision, changeCount };
+  const { createRevision = 0, modRevision = 0, changeCount = 0, flags } = version ?? {};
+  const entry = { key, ...shown(version), purged: version?.value === null, createRevision, modRevision, changeCount };
+  return flags === undefined ? entry : { ...entry, flags };
 }
 
 function difference(key: string, past: Version | null, current: Version | null): RangeEntry | null {
   const isSame =
-    past?.value == null || current?.value == null ? past === current : equalBytes(past.value, current.value);
+    past?.value == null || current?.value == null
+      ? past === current
+      : past.flags === current.flags && equalBytes(past.value, current.value);
   if (isSame) return null;
   return {
     ...rangeEntry(key, past),
@@ -207,6 +210,7 @@ function entryOf({ partition, header }: StateMachine, { change, version }: Histo
     message: note?.message ?? null,
     value: version?.value?.slice() ?? null,
     version: stamp === undefined ? '' : stampToText(stamp),
+    ...(version?.flags !== undefined && { flags: version.flags }),
     deleted: deletedAs !== null,
     purged: version?.value === null,
     baseline: false,

@@ -103,6 +103,81 @@ describe('a lease in a region of three nodes', () => {
   });
 });
 
+describe('a lease that was granted without a key', () => {
+  let secure: SecureRegion;
+  let owner: TokenClient;
+  let peer: TokenClient;
+  let reader: TokenClient;
+  let other: TokenClient;
+  const grant = (lease: string): Operation => ({ kind: 'leaseGrant', lease, key: '', ttlMs });
+  const query = { kind: 'leases', prefix: false, after: '', limit: 100, consistent: true } as const;
+
+  beforeAll(async () => {
+    secure = await SecureRegion.start(['a'], { partitions: 1 });
+    const tokenFor = async (name: string, prefixes: string[], allow = all): Promise<TokenClient> =>
+      secure.connect(
+        await secure.token(
+          name,
+          prefixes.map((prefix) => ({ prefix, allow })),
+        ),
+      );
+    owner = await tokenFor('owner', ['a/', 'c/']);
+    peer = await tokenFor('peer', ['a/']);
+    reader = await tokenFor('reader', ['a/'], ['read']);
+    other = await tokenFor('other', ['b/']);
+  });
+  afterAll(() => secure.region.stop());
+
+  test('needs some write access', async () => {
+    expect(await outcomesOf(reader, [grant('none')])).toEqual(['FORBIDDEN']);
+  });
+
+  test("is its token's alone while it has no key, and then open to tokens that may write all of its keys", async () => {
+    await owner.ask(grant('l'));
+    expect(await outcomesOf(peer, usesOf('l', 'a/p'))).toEqual(forbidden);
+    await owner.ask(setOf('a/1', 'v', 'l'));
+    await owner.ask(setOf('c/1', 'v', 'l'));
+    expect(await outcomesOf(peer, usesOf('l', 'a/p'))).toEqual(forbidden);
+    await owner.ask(setOf('c/1', 'detached'));
+    expect(await outcomesOf(other, [{ kind: 'leaseRevoke', lease: 'l', key: '' }])).toEqual(['FORBIDDEN']);
+    expect(await outcomesOf(peer, usesOf('l', 'a/p'))).toEqual(allowed);
+  });
+
+  test("cannot be attached, or made to lock a key, by another token's program", async () => {
+    await owner.ask({ ...grant('s'), session: { behavior: 'release', lockDelayMs: 0, description: '' } } as Operation);
+    const value = utf8Encode('v');
+    const programsOn = (key: string): Operation[] =>
+      [
+        { kind: 'put', key, value, lease: 's' } as const,
+        { kind: 'lock', action: 'acquire', key, value, session: 's' } as const,
+      ].map((step) => ({
+        kind: 'program',
+        consistent: true,
+        steps: [{ kind: 'branch', conditions: [], then: [step], otherwise: [] }],
+      }));
+    expect(await outcomesOf(other, programsOn('b/k'))).toEqual(['FORBIDDEN', 'FORBIDDEN']);
+    expect(await outcomesOf(owner, programsOn('a/k'))).toEqual(['program', 'program']);
+  });
+
+  test('is visible to its token and to readers of all its keys, and shows only keys that the caller may read', async () => {
+    const admin = await secure.connect(bootstrapToken);
+    for (const lease of ['v.1', 'v.2', 'v.3']) await owner.ask(grant(lease));
+    await owner.ask({ kind: 'leaseGrant', lease: 'v.4', key: 'a/native', ttlMs });
+    await owner.ask(setOf('a/2', 'v', 'v.2'));
+    await owner.ask(setOf('a/3', 'v', 'v.3'));
+    await admin.ask(setOf('b/3', 'v', 'v.3'));
+    const listing = { ...query, name: 'v.', prefix: true };
+    const of = (...leases: string[]): object => ({ entries: leases.map((lease) => ({ lease })), next: null });
+    expect(await owner.ask(listing)).toMatchObject(of('v.1', 'v.2', 'v.3', 'v.4'));
+    expect(await reader.ask(listing)).toMatchObject(of('v.2', 'v.4'));
+    expect(await other.ask({ ...listing, limit: 1 })).toMatchObject(of());
+    expect(await outcomesOf(reader, [{ ...query, name: 'v.3' }])).toEqual(['FORBIDDEN']);
+    expect(await owner.ask({ ...query, name: 'v.3' })).toMatchObject({ entries: [{ keys: ['a/3'] }] });
+    expect(await admin.ask({ ...query, name: 'v.3' })).toMatchObject({ entries: [{ keys: ['a/3', 'b/3'] }] });
+    expect(await admin.ask({ ...query, name: 'v.4' })).toMatchObject({ entries: [{ keys: [] }] });
+  });
+});
+
 test('a stored lease without a record of its key needs write access to every attached key', async ({
   onTestFinished,
 }) => {

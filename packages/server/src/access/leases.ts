@@ -1,4 +1,4 @@
-import { allSteps } from '@skerry/protocol';
+import { allSteps, leasesPerRequestMax, noKey, type ProgramStep } from '@skerry/protocol';
 import {
   isForeignLease,
   leaseKeysIn,
@@ -79,16 +79,23 @@ function foreignLeases(reports: readonly LeaseKeys[], user: LeaseUser): readonly
 
 function usesOf(operation: Operation): readonly { readonly key: string; readonly leases: readonly string[] }[] {
   if (operation.kind === 'renewLeases') return [operation];
-  if (operation.kind === 'program') {
-    const named = allSteps(operation.steps).flatMap((step) =>
-      step.kind === 'lock' ? [step.session] : step.kind === 'put' && step.lease !== undefined ? [step.lease] : [],
-    );
-    const leases = [...new Set(named)];
-    // A query names a limited number of leases, and every key belongs to the region's one partition.
-    return leases.map((lease) => ({ key: '', leases: [lease] }));
-  }
+  if (operation.kind === 'program') return usesOfProgram(operation.steps);
   if (operation.kind === 'txn') return [...operation.then, ...operation.otherwise].flatMap(useOf);
   return operation.kind === 'leaseGrant' || !('lease' in operation) ? [] : useOf(operation);
+}
+
+/** A program runs in a region with one partition, so its leases share queries. To release a key, write access to it is enough. */
+function usesOfProgram(steps: readonly ProgramStep[]): ReturnType<typeof usesOf> {
+  const named = new Set<string>();
+  for (const step of allSteps(steps)) {
+    if (step.kind === 'put' && step.lease !== undefined) named.add(step.lease);
+    else if (step.kind === 'lock' && step.action === 'acquire') named.add(step.session);
+  }
+  const leases = [...named];
+  return Array.from({ length: Math.ceil(leases.length / leasesPerRequestMax) }, (_, at) => ({
+    key: noKey,
+    leases: leases.slice(at * leasesPerRequestMax, (at + 1) * leasesPerRequestMax),
+  }));
 }
 
 function useOf({ key, lease }: { readonly key: string; readonly lease?: string }): ReturnType<typeof usesOf> {
