@@ -48,6 +48,13 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     {
       kind: 'txn',
       id,
+      compares: [],
+      then: [{ kind: 'set', key: 'k', value: text('v'), flags: '42', lease: 'l' }],
+      otherwise: [],
+    },
+    {
+      kind: 'txn',
+      id,
       compares: [
         { kind: 'value', key: 'k', equals: null },
         { kind: 'value', key: 'k', equals: text('v') },
@@ -86,6 +93,18 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     },
   ],
   leaseGrant: [{ kind: 'leaseGrant', id, lease: 'l', ttlMs: 30_000 }],
+  leaseOpen: [
+    { kind: 'leaseOpen', id, lease: 'l', ttlMs: 30_000, owner: null, session: null },
+    {
+      kind: 'leaseOpen',
+      id,
+      lease: 'l',
+      ttlMs: 2 ** 46,
+      owner: 'o',
+      session: { behavior: 'delete', lockDelayMs: 15_000, description: 'd' },
+    },
+  ],
+  leaseDrain: [{ kind: 'leaseDrain', id, lease: 'l' }],
   leaseKeepAlive: [{ kind: 'leaseKeepAlive', id, lease: 'l' }],
   leaseRevoke: [{ kind: 'leaseRevoke', id, lease: 'l' }],
   promote: [
@@ -292,6 +311,7 @@ const results: readonly CommandResult[] = [
   { kind: 'refused', value: null, stamp: null },
   { kind: 'txn', succeeded: true, results: [{ key: 'k', value: text('v'), stamp: stamp(1) }] },
   { kind: 'lease', ttlMs: 30_000 },
+  { kind: 'leaseAt', ttlMs: 30_000, revision: 2 },
   {
     kind: 'program',
     revision: 3,
