@@ -44,7 +44,10 @@ export class Audit {
       return;
     }
     const isRange = 'prefix' in operation && operation.prefix !== false;
-    const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
+    const keys =
+      operation.kind === 'program'
+        ? this.#auditedIn(operation.steps)
+        : keysNamedBy(operation).filter((key) => this.covers(key, isRange));
     for (let at = 0; at < keys.length; at += keysPerLine)
       this.tell(who, operation.kind, { keys: keys.slice(at, at + keysPerLine), ...lease, refused });
   }
@@ -62,6 +65,12 @@ export class Audit {
   tell(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
     const outcome = refused !== null ? ' refused' : 'unknown' in details ? ', outcome unknown' : '';
     this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
+  }
+
+  /** The first key of each interval of a program that includes an audited key. */
+  #auditedIn(steps: readonly ProgramStep[]): string[] {
+    const accesses = programAccesses(steps).filter(({ interval }) => this.overlaps(interval));
+    return [...new Set(accesses.map(({ interval }) => interval.key))];
   }
 
   /** Whether the interval includes an audited key. */

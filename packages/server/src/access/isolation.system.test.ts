@@ -1,5 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { assertPresent, nodeId, regionId, utf8Encode } from '@skerry/base';
+import { consulRoutes } from '@skerry/consul';
 import {
   httpFaces,
   operationSchema,
@@ -12,6 +13,7 @@ import {
 import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { z } from 'zod';
+import { ConsulClient } from '../testing/consul-client.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 
 /*
@@ -239,7 +241,7 @@ function noteRoutes(message: unknown): void {
 
 beforeAll(async () => {
   subscribe('fastify.initialization', noteRoutes);
-  secure = await SecureRegion.start(['a'], { partitions: 1 });
+  secure = await SecureRegion.start(['a'], { partitions: 1, consulPort: 0 });
   unsubscribe('fastify.initialization', noteRoutes);
   token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write', 'watch'] }]);
   [admin, shop] = [await secure.connect(bootstrapToken), await secure.connect(token)];
@@ -323,4 +325,83 @@ describe('over HTTP', () => {
     expect(stranger.status === 401).toBe(status !== 'public');
     await expectIsolated(await stranger.text(), false);
   });
+});
+
+describe('over the Consul API', () => {
+  const lock = 'secret/lock';
+  const kv = (Verb: string, Key: string): object[] => [{ KV: { Verb, Key, Session: 'SESSION' } }];
+  const verbs = [
+    'set',
+    'cas',
+    'lock',
+    'unlock',
+    'get',
+    'delete',
+    'delete-cas',
+    'check-index',
+    'check-session',
+    'check-not-exists',
+  ];
+  type ConsulRow = readonly [status: number, rest: string, body?: object];
+  /** `SESSION` stands for the administrator's session, which has the secret as its name and holds a lock. */
+  const consulRows: Readonly<Record<string, readonly ConsulRow[]>> = {
+    'GET /v1/kv/': [
+      ...['', '?raw', '?stale', '?index=999999'].map((query): ConsulRow => [403, key + query]),
+      ...['?recurse', '?keys', '?keys&separator=/', '?recurse&index=999999&wait=1ms'].map((query): ConsulRow => [
+        200,
+        query,
+      ]),
+      [404, 'secret/?recurse'],
+    ],
+    'PUT /v1/kv/': [key, `${key}?cas=0`, `${lock}?release=SESSION`, `${own}?acquire=SESSION`].map((rest) => [
+      403,
+      rest,
+    ]),
+    'DELETE /v1/kv/': [key, `${key}?cas=1`, 's?recurse', '?recurse'].map((rest) => [403, rest]),
+    'PUT /v1/txn': [
+      ...verbs.map((verb) => kv(verb, key)),
+      kv('get-tree', 's'),
+      kv('delete-tree', ''),
+      kv('lock', own),
+    ].map((body) => [403, '', body]),
+    'PUT /v1/session/create': [[200, '', { ID: 'SESSION' }]],
+    'PUT /v1/session/renew/': [[403, 'SESSION']],
+    'PUT /v1/session/destroy/': [[403, 'SESSION']],
+    'GET /v1/session/info/': [[403, 'SESSION']],
+    'GET /v1/session/list': [[200, '']],
+    'GET /v1/session/node/': [[200, 'a']],
+    'GET /v1/status/leader': [[200, '']],
+    'GET /v1/status/peers': [[200, '']],
+    'GET /v1/catalog/datacenters': [[200, '']],
+    'GET /v1/agent/self': [[200, '']],
+  };
+  const as = (caller: string): ConsulClient => new ConsulClient(secure.server, { token: caller });
+  let session: string;
+
+  beforeAll(async () => {
+    session = await as(bootstrapToken).createSession({ Name: secret });
+    await as(bootstrapToken).json(`PUT /v1/kv/${lock}?acquire=${session}`, secret);
+  });
+
+  test('every route has a row', () => {
+    const names = consulRoutes.flatMap(({ path, methods }) => [...methods.keys()].map((method) => `${method} ${path}`));
+    expect(Object.keys(consulRows).toSorted()).toEqual(names.toSorted());
+  });
+
+  const rows = Object.entries(consulRows).flatMap(([route, its]) =>
+    its.map(([status, rest, body], at) => ({ line: route + rest, at, status, body })),
+  );
+  test.each(rows)(
+    '$line (row $at) ends with $status, and reveals and changes nothing',
+    async ({ line, status, body }) => {
+      const call = (caller: string): Promise<string> =>
+        as(caller).outcome(line.replace('SESSION', session), body && JSON.stringify(body).replace('SESSION', session));
+      const told = await call(token);
+      expect(told).toMatch(new RegExp(`^${status} `));
+      if (status !== 403) expect(told).not.toMatch(new RegExp(`secret/|${session}`));
+      await expectIsolated(told, status === 403);
+      expect(await call('unknown')).toMatch(/^403 ACL not found/);
+      expect(await as(bootstrapToken).json(`GET /v1/kv/${lock}`)).toMatchObject([{ Session: session }]);
+    },
+  );
 });
