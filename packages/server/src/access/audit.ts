@@ -1,4 +1,11 @@
-import { intersection, prefixInterval, type KeyInterval, errorEntry } from '@skerry/protocol';
+import {
+  errorEntry,
+  intersection,
+  prefixInterval,
+  programAccesses,
+  type KeyInterval,
+  type ProgramStep,
+} from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
 import { isAdministration, keysNamedBy } from './decide.ts';

@@ -202,7 +202,11 @@ test('the status endpoints describe the region', async () => {
 
 describe('a refusal states its reason', () => {
   beforeAll(() =>
-    native.ask({ kind: 'update', key: 'counted', change: { type: 'counter', action: 'reset' }, consistent: true }),
+    fetch(`${server.clientUrl.replace('ws:', 'http:')}/v1/counter/counted`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: '{"add":1}',
+    }),
   );
 
   const long = 'k'.repeat(1_025);
