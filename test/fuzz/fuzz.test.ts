@@ -4,6 +4,7 @@ import { fuzz } from './lib/fuzz.ts';
 import { ofBytes, type Target } from './lib/target.ts';
 import { consulTargets } from './targets-consul.ts';
 import { edgeTargets } from './targets-edges.ts';
+import { etcdTargets } from './targets-etcd.ts';
 import { replicaTargets } from './targets-replica.ts';
 
 // `npm run fuzz -- --time 60s --seed N --only NAME` sets these; without them it is a short run of fixed cases.
@@ -12,7 +13,7 @@ const seed = Number(process.env['FUZZ_SEED'] ?? 1);
 const only = process.env['FUZZ_ONLY'];
 const casesMax = Number(process.env['FUZZ_CASES'] ?? 400);
 
-const targets = [...replicaTargets(harvest()), ...edgeTargets(), ...consulTargets()].filter(
+const targets = [...replicaTargets(harvest()), ...edgeTargets(), ...consulTargets(), ...etcdTargets()].filter(
   ({ name }) => only === undefined || name === only,
 );
 const msEach = (seconds * 1_000) / targets.length;

@@ -85,7 +85,8 @@ function http2Listener(member: Member, calls: Set<Call>, session: ServerHttp2Ses
       else refuseGrpc(stream, refusal('PERMISSION_DENIED', foreign));
     } catch (error) {
       host.logError(error);
-      stream.destroy(error as Error);
+      // Node 20 can loop forever if a stream is reset while it handles a frame, so only timers reset streams.
+      setImmediate(() => stream.destroy(error as Error));
     }
   };
 }
