@@ -122,9 +122,13 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
     ['FORBIDDEN', { kind: 'leaseGrant', lease: 'new', key, ttlMs: 1_000 }],
     ['LEASE_EXISTS', { kind: 'leaseGrant', lease, key: own, ttlMs: 1 }],
   ],
-  leaseKeepAlive: [key, own].map((named) => ['FORBIDDEN', { kind: 'leaseKeepAlive', lease, key: named }]),
-  renewLeases: [key, own].map((named) => ['FORBIDDEN', { kind: 'renewLeases', leases: [lease], key: named }]),
-  leaseRevoke: [key, own].map((named) => ['FORBIDDEN', { kind: 'leaseRevoke', lease, key: named }]),
+  leases: [
+    ['FORBIDDEN', { ...past, kind: 'leases', name: lease, prefix: false, after: '' }],
+    ['leases', { ...past, kind: 'leases', name: '', prefix: true, after: '' }],
+  ],
+  leaseKeepAlive: [key, own, ''].map((named) => ['FORBIDDEN', { kind: 'leaseKeepAlive', lease, key: named }]),
+  renewLeases: [key, own, ''].map((named) => ['FORBIDDEN', { kind: 'renewLeases', leases: [lease], key: named }]),
+  leaseRevoke: [key, own, ''].map((named) => ['FORBIDDEN', { kind: 'leaseRevoke', lease, key: named }]),
   receipt: [['receipt', ({ receipt }) => ({ kind: 'receipt', receipt, wait: true })]],
   resolve: [['key|FORBIDDEN|TICKET_UNKNOWN', ({ ticket }) => ({ kind: 'resolve', ticket })]],
   watch: [

@@ -1,0 +1,146 @@
+import { utf8Encode } from '@skerry/base';
+import { describe, expect, it } from 'vitest';
+import { rollback, type Operation, type RollbackRequest } from '@skerry/api';
+import { registerFlags } from '@skerry/crdt';
+import { features, featuresOfEveryNode } from '../../state/features.ts';
+import { evict } from '../../testing/evictions.ts';
+import { answerOf, changesOf, withHistory, type Ask } from '../../testing/history.ts';
+import { keyNames, program, stateAt } from '../../testing/leases.ts';
+import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { get, set, valueOf, type World } from '../../testing/world.ts';
+
+const most = 2n ** 64n - 1n;
+const value = utf8Encode('v');
+
+function setFlags(keys: string | readonly string[], flags: bigint | string = most): Operation {
+  const then = [keys].flat().map((key) => ({ kind: 'set', key, value, flags: String(flags) }) as const);
+  return { kind: 'txn', compares: [], then, otherwise: [] };
+}
+
+const flagsAt = (world: World, node = 'n1'): bigint => registerFlags(stateAt(world, node).read('k')?.value ?? null);
+
+function listed(ask: Ask): (string | undefined)[] {
+  const page = ask({ kind: 'list', prefix: '', after: '', limit: 100, consistent: true, keysOnly: false });
+  return answerOf(page, 'list').entries.map(({ flags }) => flags);
+}
+
+function started(options: RegionsOptions = {}): RegionsWorld {
+  const world = new RegionsWorld({ nodes: [1, 1], history: true, ...options });
+  world.awaitLeaders();
+  world.run(2_000);
+  return world;
+}
+
+describe('flags in one region', () => {
+  it('are listed and recorded in the history, and a write without them resets them', () => {
+    const { ask } = withHistory();
+    ask(setFlags('k'));
+    expect(listed(ask)).toEqual([String(most)]);
+    ask(set('k', 'v'));
+    expect(listed(ask)).toEqual([undefined]);
+    expect(changesOf(ask, 'k').map(({ flags }) => flags)).toEqual([undefined, String(most)]);
+  });
+
+  it.each(['', '-1', '01', '1e3', String(most + 1n)])('cannot be %j', (flags) => {
+    expect(withHistory().ask(setFlags('k', flags))).toMatchObject({ code: 'BAD_REQUEST' });
+  });
+
+  it('are written by a transaction over several partitions', () => {
+    const { ask } = withHistory({ partitionCount: 4 });
+    ask(setFlags(keyNames(8), 5n));
+    expect(listed(ask)).toEqual(keyNames(8).map(() => '5'));
+  });
+
+  it('reach a node by snapshot', () => {
+    const { world, ask } = withHistory({ limits: { logKeepEntries: 4 } });
+    world.run(500);
+    world.crash('n3');
+    expect(ask(setFlags('k'))).toMatchObject({ outcome: 'applied' });
+    for (const key of keyNames(50)) ask(set(key, 'v'));
+    world.run(1_000);
+    world.start('n3');
+    world.until(() => flagsAt(world, 'n3') === most);
+    expect(world.replica(world.awaitLeader()).partitionsForTests[0]?.turn.snapshotBytesSent).toBeGreaterThan(0);
+  });
+
+  it.each<Partial<RollbackRequest>>([{}, { revision: 2 }, { revision: 2, prefix: true }])(
+    'are restored by a rollback with %o, although the value is the same',
+    async (past) => {
+      const { world, ask } = withHistory();
+      ask(setFlags('k'));
+      ask(setFlags('k', 1n));
+      const limits = { txnOperationsMax: 128, frameBytesMax: 1e6, listLimitMax: 100 };
+      await rollback((operation) => Promise.resolve(ask(operation)), { key: 'k', prefix: false, limits, ...past });
+      expect(flagsAt(world)).toBe(most);
+    },
+  );
+});
+
+describe('flags among regions', () => {
+  it.each(['the log', 'anti-entropy'])('arrive by %s', (way) => {
+    const world = started({ nodes: [1, 1], joined: way === 'the log' ? 2 : 1 });
+    expect(world.ask('r1', setFlags('k'))).toMatchObject({ outcome: 'applied' });
+    if (way === 'anti-entropy') {
+      world.ask('r1', { kind: 'addRegion', region: world.regions[1]!, urls: ['ws://r2'] });
+      world.ask('r2', { kind: 'addRegion', region: world.regions[0]!, urls: ['ws://r1'] });
+    }
+    world.until(() => flagsAt(world.world('r2')) === most);
+  });
+
+  it('stay with the value that wins a conflict', () => {
+    const world = started();
+    world.cut('r1', 'r2');
+    world.ask('r1', setFlags('k', 1n));
+    world.run(100);
+    world.ask('r2', setFlags('k', 2n));
+    world.heal();
+    world.until(() => world.isConverged());
+    expect(world.regions.map((region) => flagsAt(world.world(region)))).toEqual([2n, 2n]);
+  });
+
+  /** The nodes of r2 announce the features of 0.2 until `upgrade` is called. */
+  function withOldRegion(): { world: RegionsWorld; upgrade: () => void } {
+    let known = featuresOfEveryNode;
+    const world = started({ nodes: [1, 3], featuresOf: (region) => (region === 'r2' ? known : features) });
+    const upgrade = (): void => {
+      known = features;
+      world.stopRegion('r2');
+      world.startRegion('r2');
+      world.run(5_000);
+    };
+    return { world, upgrade };
+  }
+
+  it('are refused while a region runs 0.2, which keeps converging', () => {
+    const { world, upgrade } = withOldRegion();
+    for (const operation of [setFlags('k'), program({ kind: 'put', key: 'k', value, flags: '1' })])
+      expect(world.ask('r1', operation)).toMatchObject({ code: 'UPGRADE_FIRST' });
+    expect(world.ask('r1', program({ kind: 'put', key: 'k', value, flags: '0' }))).toMatchObject({
+      outcome: 'applied',
+    });
+    world.until(() => world.isConverged());
+    expect(valueOf(world.ask('r2', get('k')))).toBe('v');
+    upgrade();
+    world.ask('r1', setFlags('k'));
+    world.until(() => flagsAt(world.world('r2')) === most);
+  });
+
+  it('are withheld from anti-entropy with a 0.2 region that was evicted, until it is upgraded', () => {
+    const { world, upgrade } = withOldRegion();
+    world.cut('r1', 'r2');
+    evict(world, 'r1', 'r2');
+    expect(world.ask('r1', setFlags('k'))).toMatchObject({ outcome: 'applied' });
+    const asked: string[] = [];
+    // A 0.2 region cannot decode the log entry, but these nodes could.
+    world.passes = (from, _to, message) => {
+      if (message.kind === 'valuesAsk') asked.push(...message.keys);
+      return from !== 'r1' || message.kind !== 'entries';
+    };
+    world.heal();
+    world.until(() => asked.includes('k'), 120_000);
+    world.run(5_000);
+    expect(stateAt(world.world('r2')).read('k')).toBeNull();
+    upgrade();
+    world.until(() => flagsAt(world.world('r2')) === most, 120_000);
+  });
+});
