@@ -7,7 +7,7 @@ import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
 import { answerQuery, historyDisabled } from './history-queries.ts';
-import { readInterval, readKey, whenReadable, whenWithoutQuorum } from './interval-reads.ts';
+import { readInterval, readKey, whenReadable, whenWithoutQuorum, type Held } from './interval-reads.ts';
 import { whenLinearized } from './lists.ts';
 import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
 
@@ -19,7 +19,11 @@ interface Call {
 interface Job {
   readonly steps: Steps<Answer>;
   readonly asking: Asking;
+  readonly held: Held;
 }
+
+/** Once the unfinished reads hold this much, they run one after the other, so that many large ones cannot exhaust the memory. */
+const heldBytesMax = 32 * 1_024 * 1_024;
 
 /** Serves queries of the history. A query that exceeds the turn's time budget continues later, taking turns with the others. */
 export class HistoryReads {
@@ -27,6 +31,8 @@ export class HistoryReads {
   readonly #partitions: readonly Partition[];
   readonly #jobs: Fifo<Job> = new Fifo();
   readonly #startedMs: number;
+  /** Of all jobs. */
+  #heldBytes = 0;
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
     this.#turn = turn;
@@ -47,7 +53,7 @@ export class HistoryReads {
         errorAnswer('BAD_REQUEST', 'each partition counts its own revisions, so read a prefix at a time instead'),
       );
     if (!turn.mayUseHistory && operation.kind !== 'historyStatus') return asking.answer(historyDisabled);
-    const begin = (): void => this.#jobs.push({ steps: this.#answer(operation, scope), asking });
+    const begin = (): void => this.#jobs.push({ steps: this.#answer(operation, scope), asking, held: { bytes: 0 } });
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
     if (!turn.mayUseHistory || (operation.kind !== 'historyStatus' && !operation.consistent)) return begin();
     const partitions = scope.map((id) => this.#partitions[id] as Partition);
@@ -57,11 +63,19 @@ export class HistoryReads {
 
   flush(): void {
     for (let job = this.#jobs.peek(); job !== undefined; job = this.#jobs.peek()) {
-      this.#jobs.shift();
-      if (!job.asking.isOpen()) continue;
-      const step = job.steps.next();
-      if (step.done === true) job.asking.answer(step.value);
-      else this.#jobs.push(job);
+      this.#heldBytes -= job.held.bytes;
+      const step = job.asking.isOpen() ? job.steps.next() : null;
+      if (step === null || step.done === true) {
+        this.#jobs.shift();
+        if (step === null) continue;
+        job.asking.answer(step.value);
+      } else {
+        this.#heldBytes += job.held.bytes;
+        if (this.#heldBytes <= heldBytesMax) {
+          this.#jobs.shift();
+          this.#jobs.push(job);
+        }
+      }
       if (!this.#turn.hasTime()) return;
     }
   }
@@ -82,7 +96,9 @@ export class HistoryReads {
       hasBegun = true;
       const answer = readKey(this.#partitions[0] as Partition, operation, isLocal);
       if (answer !== null) return asking.answer(answer);
-      this.#jobs.push({ steps: this.#restarting(0, (one) => readInterval(one, operation, isLocal)), asking });
+      const held = { bytes: 0 };
+      const steps = this.#restarting(0, (one) => readInterval(one, operation, { isLocal, held }));
+      this.#jobs.push({ steps, asking, held });
     };
     if (!operation.consistent) return begin(true);
     const partition = this.#partitions[0] as Partition;

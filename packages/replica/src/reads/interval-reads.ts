@@ -68,8 +68,17 @@ export function readKey(partition: Partition, operation: RangeOperation, isLocal
   return answerOf(partition, selector.result(), { revision, lastChange, isLocal });
 }
 
+/** The size of the entries that an unfinished read has collected. */
+export interface Held {
+  bytes: number;
+}
+
 /** Reads in slices. The revision is fixed in the first one, so later writes do not show. */
-export function* readInterval(partition: Partition, operation: RangeOperation, isLocal: boolean): Steps<Answer> {
+export function* readInterval(
+  partition: Partition,
+  operation: RangeOperation,
+  { isLocal, held }: { readonly isLocal: boolean; readonly held: Held },
+): Steps<Answer> {
   const { state } = partition;
   const facts = state.header.history;
   const { select = {}, within, revision = facts.revision } = operation;
@@ -92,6 +101,7 @@ export function* readInterval(partition: Partition, operation: RangeOperation, i
       else {
         note(found.modRevision);
         selector.add(found);
+        held.bytes = selector.bytes;
         if (selector.bytes > intervalBytesMax) return tooLarge;
       }
     }

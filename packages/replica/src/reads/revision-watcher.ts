@@ -21,6 +21,9 @@ import { Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
 /** A page of news is larger than one of a replay, so that a watcher keeps up with the writes of a busy turn. */
 const newsPageBytes = 1_024 * 1_024;
 
+/** A page that takes several turns holds its events meanwhile, so only this many are under way at a time. */
+const replaysMax = 8;
+
 const revisionTooLarge = errorAnswer(
   'LIMIT_EXCEEDED',
   `the events of one revision exceed ${intervalBytesMax} bytes; watch fewer keys, or start at a later revision`,
@@ -64,7 +67,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
   /** The news after `revision` will not come, and those that are queued or being replayed may be outdated. */
   restartAfter(revision: number): void {
     this.#pass(revision);
-    this.#steps = null;
+    this.#dropSteps();
     this.fallBack();
   }
 
@@ -91,6 +94,11 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     if (!this.isReplaying && this.news.length === 0) this.#position = Math.max(this.#position, revision);
   }
 
+  #dropSteps(): void {
+    this.#steps = null;
+    this.#host.replaying.delete(this);
+  }
+
   #isNew({ change: { key, revision } }: RevisionEvent): boolean {
     return revision > this.#position && this.#isAllowed(key);
   }
@@ -106,16 +114,20 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     // The first revision of a region that began with history has no changes, so none of them is lost.
     const first = Math.max(facts.compactedRevision, facts.oldestMs === 0 ? 0 : facts.oldestRevision + 1);
     if (this.#position + 1 < first) return this.#endCompacted(first);
+    const { replaying } = this.#host;
+    if (this.#steps === null && replaying.size >= replaysMax) return null;
+    replaying.add(this);
     const steps = (this.#steps ??= replayPage(state, {
       after: Math.max(this.#position, facts.oldestRevision),
       isWatched: (key) => inInterval(key, this.operation) && this.#isAllowed(key),
+      withPrevious: this.operation.previous === true,
       room,
     }));
     try {
       let step = steps.next();
       while (step.done !== true && this.#host.turn.hasTime()) step = steps.next();
       if (step.done !== true) return null;
-      this.#steps = null;
+      this.#dropSteps();
       if (step.value === null) return this.#end(revisionTooLarge);
       this.isReplaying = step.value.revision < facts.revision;
       return this.#pageOf(step.value, facts.compactedRevision);

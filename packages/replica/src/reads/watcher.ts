@@ -25,6 +25,8 @@ export type Page = WatchPage | ChangesAnswer;
 export interface WatchHost {
   readonly turn: Turn;
   readonly partitions: readonly Partition[];
+  /** The watchers that are in the middle of a page of their replay. They keep this set themselves. */
+  readonly replaying: Set<Watcher<unknown>>;
   /** The watcher has something to send. */
   wake(watcher: Watcher<unknown>): void;
   /** Ends the watch with a last response. */

@@ -78,6 +78,7 @@ export class Watches {
       partitions,
       overwritten: new OverwrittenValues(),
       sendingState: new Set(),
+      replaying: new Set(),
       wake: (watcher) => this.#wake(watcher),
       end: (watcher, answer) => this.#end(watcher, answer),
     };
@@ -130,6 +131,7 @@ export class Watches {
     if (watcher instanceof RevisionWatcher) {
       this.#ofRevisions.delete(watcher.operation, watcher);
       this.#periodic.delete(watcher);
+      this.#host.replaying.delete(watcher);
     } else {
       this.#ofFeed.delete(watcher, watcher);
       this.#host.sendingState.delete(watcher);

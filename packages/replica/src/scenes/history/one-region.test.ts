@@ -39,7 +39,7 @@ describe('revisions', () => {
       [3, 'a', '2'],
       [2, 'a', '1'],
     ]);
-    expect(rangeOf(ask, 'a', { revision: 4 })).toMatchObject([{ createRevision: 2, modRevision: 4, changeCount: 3 }]);
+    expect(rangeOf(ask, 'a', { revision: 4 })).toMatchObject([{ createRevision: 3, modRevision: 4, changeCount: 3 }]);
     expect(ask(rangeQuery('a', { revision: 5 }))).toMatchObject({ code: 'REVISION_UNKNOWN' });
   });
 

@@ -1,3 +1,5 @@
+import { compareText } from '@skerry/base';
+import { noKey, sessionGrant } from '@skerry/api';
 import { describe, expect, it, vi } from 'vitest';
 import { RevisionWatcher } from '../../reads/revision-watcher.ts';
 import { restoreGap } from '../../state/history/facts.ts';
@@ -12,6 +14,8 @@ import {
   withRevisions,
   writeAll,
 } from '../../testing/intervals.ts';
+import { program } from '../../testing/programs.ts';
+import { RegionsWorld } from '../../testing/regions-world.ts';
 import { split } from '../../testing/splits.ts';
 import { set, type Call, type World } from '../../testing/world.ts';
 
@@ -108,6 +112,55 @@ describe('a watch of changes', () => {
     expect(busy.answer).not.toHaveProperty('behind');
   });
 
+  it('reports the end of a session as a revision that keeps the value, flags and lock index', () => {
+    const { world, ask } = withRevisions();
+    const live = world.call('n1', changes({ key: 'a', previous: true }));
+    ask(sessionGrant('consul.s', { behavior: 'release', lockDelayMs: 0, description: '' }, null));
+    ask(
+      program({ kind: 'lock', action: 'acquire', key: 'a', value: Uint8Array.of(1), flags: '7', session: 'consul.s' }),
+    );
+    ask({ kind: 'leaseRevoke', lease: 'consul.s', key: noKey });
+    ask(set('a', 'plain'));
+    const replayed = world.call('n1', changes({ key: 'a', previous: true, fromRevision: 1 }));
+    world.run(100);
+    expect(eventsOf(live).map(({ lease, flags, lockIndex }) => [lease, flags, lockIndex])).toEqual([
+      ['consul.s', '7', 1],
+      [undefined, '7', 1],
+      [undefined, undefined, undefined],
+    ]);
+    expect(eventsOf(replayed)).toEqual(eventsOf(live));
+  });
+
+  it.each([
+    ['its log', {}],
+    ['a state exchange', { regionLogBytesMax: 1 }],
+  ])('keeps a copy equal to the range when another region sends %s', (_, limits) => {
+    const world = new RegionsWorld({ nodes: [1, 1], history: true, limits });
+    world.awaitLeaders();
+    world.run(100);
+    const home = world.world('r1');
+    const live = home.call('n1', changes(allKeys));
+    for (const round of [0, 1, 2]) {
+      world.cut('r1', 'r2');
+      for (let i = 0; i < 12; i++) {
+        const region = i % 3 === 0 ? 'r1' : 'r2';
+        world.ask(region, writeAll([[`k${i % 5}`, (i + round) % 4 === 0 ? null : `${round}.${i}`]]), {
+          client: region,
+        });
+      }
+      world.run(2_000);
+      world.heal();
+      world.until(() => world.isConverged());
+    }
+    const replayed = home.call('n1', changes({ ...allKeys, fromRevision: 1 }));
+    world.run(100);
+    const copy = new Map(eventsOf(live).map((event) => [event.key, event]));
+    const kept = [...copy.values()].filter(({ deleted }) => deleted !== true).sort((a, b) => compareText(a.key, b.key));
+    expect(world.ask('r1', select(allKeys))).toMatchObject({ entries: kept });
+    expect(eventsOf(replayed)).toEqual(eventsOf(live));
+    expect(new Set(eventsOf(live).map(({ modRevision }) => modRevision)).size).toBe(pagesOf(live).at(-1)!.revision - 1);
+  });
+
   it('replays a frequently written key without walking its chain for every event', () => {
     const { world, ask } = withRevisions({ nodeCount: 1, limits: { snapshotChunkBytes: 1_000 } });
     for (let i = 0; i < 400; i++) ask(set(`k${i % 20}`, String(i)));
@@ -163,6 +216,19 @@ describe('a watch of changes ends', () => {
     expect(queued.answer).toMatchObject({ kind: 'compacted', compactRevision: 5 });
     expect(eventsOf(after).map(({ previous }) => previous)).toEqual([undefined]);
     expect(seenBy(keysOnly)).toEqual(['4 a=null', '5 a=null']);
+  });
+
+  it('at a revision that is too large for it, which depends on whether it wants previous values', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1 });
+    const keys = Array.from({ length: 130 }, (_, i) => `k${i}`);
+    for (const key of keys) ask(set(key, 'v'.repeat(512 * 1_024)));
+    const [plain, full] = [changes(allKeys), changes({ ...allKeys, previous: true })].map((one) =>
+      world.call('n1', one),
+    );
+    ask(writeAll(keys.map((key) => [key, null])));
+    world.run(5);
+    expect(pagesOf(plain!).map(({ events }) => events.length)).toEqual([0, 130]);
+    expect(full?.answers).toMatchObject([{ events: [] }, { code: 'LIMIT_EXCEEDED' }]);
   });
 
   it('when a restore skips the revision that it waits for', () => {

@@ -90,6 +90,18 @@ describe('a range with a selection', () => {
     expect(keysOf(ask, select({ ...allKeys, limit: 1, sortBy: 'modRevision', descending: true }))).toEqual(['k129']);
   });
 
+  it('finishes large reads one after the other, instead of holding all of their entries at once', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1 });
+    for (let i = 0; i < 16; i++) ask(set(`k${i}`, 'v'.repeat(512 * 1_024)));
+    world.piecesPerTurn = 1;
+    const calls = Array.from({ length: 10 }, () => world.call('n1', select(allKeys, { consistent: false })));
+    const sinceMs = world.nowMs;
+    // Each turn reads one value, so taking turns would need 150 before the first response.
+    world.until(() => calls.some(({ answer }) => answer !== undefined));
+    expect(world.nowMs - sinceMs).toBeLessThanOrEqual(64 + 16);
+    for (const call of calls) expect(answerOf(world.settle(call), 'range').entries).toHaveLength(16);
+  });
+
   it('answers for one key without waiting behind the slices of a large range', () => {
     const { world, ask } = withRevisions({ nodeCount: 1 });
     ask(writeAll(Array.from({ length: 500 }, (_, i) => [`k${i}`, 'x'])));

@@ -16,6 +16,8 @@ export interface ReplayRequest {
   /** The page begins after this revision, which must not be older than the oldest one kept. */
   readonly after: number;
   readonly isWatched: (key: string) => boolean;
+  /** False: the events have no `previous`, which then does not count toward their size. */
+  readonly withPrevious: boolean;
   /** The page ends with the revision that reaches one of these. */
   readonly room: { readonly events: number; readonly bytes: number };
 }
@@ -64,7 +66,12 @@ export function* replayPage(machine: Machine, request: ReplayRequest): Steps<Rep
 /** Every change after `revision`, page by page as a watch gets them. The state must not change meanwhile. */
 export function* replayAll(machine: Machine, revision: number): Generator<RevisionEvent, void, undefined> {
   for (let after = revision; after < machine.header.history.revision;) {
-    const steps = replayPage(machine, { after, isWatched: machine.owns, room: { events: 50, bytes: 64 * 1_024 } });
+    const steps = replayPage(machine, {
+      after,
+      isWatched: machine.owns,
+      withPrevious: true,
+      room: { events: 50, bytes: 64 * 1_024 },
+    });
     let step = steps.next();
     while (step.done !== true) step = steps.next();
     const page = assertPresent(step.value, 'a revision fits a page');
@@ -100,7 +107,7 @@ class PendingPage {
 
   /** Collects the page's changes, and returns the last revision that it covers. */
   *gather(): Steps<number> {
-    const { isWatched, room, after } = this.#request;
+    const { isWatched, withPrevious, room, after } = this.#request;
     const { facts, purges } = this.#machine.values.history;
     let [bytes, last] = [0, after];
     for (let scanned = 1; ; scanned++) {
@@ -112,11 +119,13 @@ class PendingPage {
       if (isFull && revision > last) return revision - 1;
       last = revision;
       if (isWatched(key)) {
-        const change = { ...logged, previous: detached(purges.redact(key, logged.previous)) };
+        const change = { ...logged, previous: withPrevious ? detached(purges.redact(key, logged.previous)) : null };
         const event: PendingEvent = { change, version: change.deletedAs === null ? undefined : null };
         this.events.push(event);
         if (event.version === undefined) this.#open.set(key, event);
         bytes += eventSize({ change, version: null });
+        // The page cannot include this revision, so its other changes do not matter.
+        if (bytes > intervalBytesMax) return revision - 1;
       }
       if (scanned % changesPerStep === 0 || (logged.previous?.value?.length ?? 0) > room.bytes / 16) yield;
     }
