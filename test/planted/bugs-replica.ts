@@ -210,10 +210,9 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A transaction takes effect for its first operation only.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/txn.ts',
-        find: 'const results = branch.map((operation) => carryOut(machine, operation));',
-        replace:
-          "const results = branch.map((operation, i) => (i > 0 && operation.kind === 'set' ? { key: operation.key, value: null, stamp: null } : carryOut(machine, operation)));",
+        file: 'packages/replica/src/state/program/overlay.ts',
+        find: 'for (const write of this.#writes) {',
+        replace: 'for (const write of this.#writes.filter(({ value }, i) => i === 0 || value === null)) {',
       },
     ],
     bench: simulator,

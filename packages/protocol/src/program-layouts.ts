@@ -111,7 +111,7 @@ function nest(flat: readonly FlatStep[]): ProgramStep[] {
 
 const flatSteps = list(stepLayout);
 const steps: Field<readonly ProgramStep[]> = {
-  name: 'array of step, in which each branch is followed by its steps',
+  name: flatSteps.name,
   write: (value) => flatSteps.write(flatten(value)),
   read: (wire) => nest(flatSteps.read(wire)),
 };

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { forEarlierClient } from './later-types.ts';
 import * as layouts from './layouts.ts';
 import { protocolVersion } from './messages.ts';
+import { operandLayout, stepLayout, stepResultLayout } from './program-layouts.ts';
 import { clientMessageSchema, jsonSchemaOf, serverMessageSchema } from './schemas.ts';
 
 /**
@@ -17,7 +18,8 @@ const released: Readonly<Record<number, string>> = {
   // asks so is given; nodes of before answer UNKNOWN_OPERATION. And with the fields of `added-fields.ts`, which both sides announce first.
   // And with the messages of admission control, which need the same announcement, and with `regions` and the voter operations.
   // And with `message` and the operations on the history, which a node announces as `history`.
-  2: 'c19f954e3a16b86999b3a572bfc44d22',
+  // And with the operations behind the etcd and Consul APIs, which nodes of before answer with UNKNOWN_OPERATION.
+  2: '79ad03a1e918ce011d9dbbed7df887c7',
 };
 
 it('changes only with a new protocol version', () => {
@@ -33,6 +35,9 @@ it('changes only with a new protocol version', () => {
       layouts.serverControlLayout,
       layouts.answerLayout,
       layouts.valueViewLayout,
+      stepLayout,
+      operandLayout,
+      stepResultLayout,
     ].map(({ alternatives }) => alternatives.map(({ kind, tag, fields }) => ({ kind, tag, fields }))),
     layouts.recordLayouts.map(({ name, fields }) => [name, fields]),
   ]);

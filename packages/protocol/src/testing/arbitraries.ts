@@ -18,6 +18,7 @@ import type {
 import { isRead, isWrite } from '../codec.ts';
 import type { Wire } from '../wire.ts';
 import { intervalAnswer, intervalOperation } from './interval-arbitraries.ts';
+import { programAnswer, programOperation } from './program-arbitraries.ts';
 
 const text = fc.oneof(fc.string(), fc.string({ unit: 'binary', maxLength: 80 }));
 const bytes = fc.uint8Array({ maxLength: 300 });
@@ -175,6 +176,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
     { revision: uint, timeMs: uint, recordedOnly: fc.constant(true as const) },
   ),
   intervalOperation,
+  programOperation,
   fc.record({ kind: kind('purge'), key: text }),
   fc.record({ kind: kind('historyStatus') }),
   fc.record({ kind: kind('setHistory'), enabled: fc.boolean() }),
@@ -354,6 +356,7 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
   }),
   fc.record({ kind: kind('range'), entries: few(pastValue), next: nullable(text), timeout: fc.boolean() }),
   intervalAnswer,
+  programAnswer,
   fc.record({ kind: kind('historyStatus'), partitions: few(historyStatus) }),
   fc.record({
     kind: kind('lockRegions'),

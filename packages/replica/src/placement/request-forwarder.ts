@@ -340,7 +340,6 @@ function lateAnswer(
       return { kind: 'receipt', state: 'accepted', version: null, timeout: true };
     case 'resolve':
       return writeAnswer('resolve', operation.ticket, { kind: 'undecided' });
-    case 'program':
     case 'set':
     case 'delete':
     case 'update':
@@ -351,7 +350,7 @@ function lateAnswer(
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke': {
-      if (id === undefined) return writeAnswer(operation.kind, '', { kind: 'timedOut' });
+      if (id === undefined) break;
       const ticket = ticketText({ region: options.region, partition: partition % options.partitionCount, ...id });
       return writeAnswer(operation.kind, ticket, { kind: id.retry ? 'undecided' : 'timedOut' });
     }

@@ -18,17 +18,17 @@ const upgradeFirst: Refusal = {
   detail: 'this operation is unavailable until every node of the region is known to support revisions',
 };
 
-/**
- * Why this node refuses a program without forwarding or proposing it; null if it does not. Only the log knows whether a retry took
- * effect before a split, so a retry goes there.
- */
-export function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
+/** Why the region cannot run programs; null if it can. Only the log knows whether a retry took effect before a split. */
+function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
   const isRetry = id?.retry === true;
   if (turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry)) return severalPartitions;
   return turn.mayUseHistory ? null : upgradeFirst;
 }
 
-/** Serves programs. One that can write becomes a command, and any other reads this node's replica without a log entry. */
+/**
+ * Serves programs. One that can write becomes a command, and any other reads this node's replica without a log entry. Every node hosts
+ * partition 0, so a program is never forwarded.
+ */
 export class Programs {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];

@@ -6,7 +6,6 @@ import { needsOneCounter } from '../reads/revisions.ts';
 import type { Turn } from '../turn/turn.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import type { OpenRequest } from './open-request.ts';
-import { refusalOfRegion } from './programs.ts';
 
 /**
  * - `serve`: all partitions of the request are on this node.
@@ -24,7 +23,6 @@ export function routeOf(open: OpenRequest, turn: Turn, places: Places): Route {
   if (needsOneCounter(open.request.operation)) return 'serve';
   if (open.request.operation.kind === 'purge' && turn.regionHistory().generation === 0) return 'serve';
   if (refusalOfKeyless(open.request.operation, turn) !== null) return 'serve';
-  if (open.request.operation.kind === 'program' && refusalOfRegion(turn, open.request) !== null) return 'serve';
   const scope = scopeOf(open.request.operation, turn);
   // During a split some partition numbers are unused. They count as absent, so that only the existing ones are read.
   if (scope === 'all')

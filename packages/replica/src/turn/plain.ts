@@ -1,4 +1,3 @@
-import { programLimits } from '@skerry/api';
 import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
 
 /*
@@ -7,8 +6,8 @@ import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
  */
 
 const tags = { null: 0, false: 1, true: 2, count: 3, number: 4, text: 5, bytes: 6, list: 7, record: 8 } as const;
-/** Deeper than any of them. Each branch of a program adds a record and a list. */
-const depthMax = 16 + 2 * programLimits.depthMax;
+/** Deeper than any of them. */
+const depthMax = 16;
 
 export function plainBytes(value: unknown): Uint8Array {
   const writer = new ByteWriter(512);

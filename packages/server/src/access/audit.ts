@@ -4,7 +4,7 @@ import {
   prefixInterval,
   programAccesses,
   type KeyInterval,
-  type ProgramStep,
+  type ProgramOperation,
 } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
@@ -50,13 +50,24 @@ export class Audit {
       if (this.overlaps(operation)) this.tell(who, operation.kind, { keys: [key], end, refused });
       return;
     }
+    if (operation.kind === 'program') return this.#noteProgram(who, operation, refused);
     const isRange = 'prefix' in operation && operation.prefix !== false;
-    const keys =
-      operation.kind === 'program'
-        ? this.#auditedIn(operation.steps)
-        : keysNamedBy(operation).filter((key) => this.covers(key, isRange));
+    const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
     for (let at = 0; at < keys.length; at += keysPerLine)
       this.tell(who, operation.kind, { keys: keys.slice(at, at + keysPerLine), ...lease, refused });
+  }
+
+  /** Lists what any branch may write or read, because the branch that runs is not known yet. */
+  #noteProgram(who: string, { kind, steps }: ProgramOperation, refused: string | null): void {
+    const audited = programAccesses(steps).filter(({ interval }) => this.overlaps(interval));
+    for (const action of ['write', 'read']) {
+      const intervals = audited.filter((access) => access.action === action).map(({ interval }) => interval);
+      const keys = [...new Set(intervals.filter(({ end }) => end === undefined).map(({ key }) => key))];
+      for (let at = 0; at < keys.length; at += keysPerLine)
+        this.tell(who, kind, { action, keys: keys.slice(at, at + keysPerLine), refused });
+      for (const { key, end } of intervals)
+        if (end !== undefined) this.tell(who, kind, { action, keys: [key], end, refused });
+    }
   }
 
   /** Records the result of an administrative request. `answer` null: the caller left before there was one. */
@@ -72,12 +83,6 @@ export class Audit {
   tell(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
     const outcome = refused !== null ? ' refused' : 'unknown' in details ? ', outcome unknown' : '';
     this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
-  }
-
-  /** The first key of each interval of a program that includes an audited key. */
-  #auditedIn(steps: readonly ProgramStep[]): string[] {
-    const accesses = programAccesses(steps).filter(({ interval }) => this.overlaps(interval));
-    return [...new Set(accesses.map(({ interval }) => interval.key))];
   }
 
   /** Whether the interval includes an audited key. */

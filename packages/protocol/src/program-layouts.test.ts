@@ -1,0 +1,21 @@
+import { programLimits, type ProgramStep } from '@skerry/api';
+import { expect, it } from 'vitest';
+import { decodeClientFrame, encodeFrame } from './codec.ts';
+import type { RequestMessage } from './messages.ts';
+import { packWire } from './wire.ts';
+
+function requestOf(depth: number): RequestMessage {
+  let steps: ProgramStep[] = [];
+  for (let i = 0; i < depth; i++) steps = [{ kind: 'branch', conditions: [], then: steps, otherwise: [] }];
+  return { kind: 'request', requestId: 1, timeoutMs: null, operation: { kind: 'program', steps, consistent: true } };
+}
+
+it('a frame carries branches up to the limit on their depth', () => {
+  const [deepest, tooDeep] = [requestOf(programLimits.depthMax), requestOf(programLimits.depthMax + 1)];
+  expect(decodeClientFrame(encodeFrame([deepest, tooDeep]))).toMatchObject([deepest, { code: 'TXN_TOO_LARGE' }]);
+});
+
+it('a branch that counts more steps than follow it is rejected', () => {
+  const operation = [60, [[3, [], 2 ** 40, 0]], true];
+  expect(decodeClientFrame(packWire([[1, 1, null, null, operation, null]]))).toMatchObject([{ code: 'BAD_REQUEST' }]);
+});
