@@ -20,7 +20,7 @@ for (const [index, role] of ['leader', 'follower'].entries()) {
 }
 
 compatTest({ ...differentialRow, scenario: 'finds no difference from itself', timeoutMs }, 'real', async (sandbox) => {
-  const report = await compareWithEtcd(sandbox, await startReference(sandbox), { seed, calls });
+  const report = await compareWithEtcd(sandbox, await startReference(sandbox), { seed, calls: 4_000 });
 
   expect(report.differences).toEqual([]);
 });

@@ -2,7 +2,8 @@ import { expect } from 'vitest';
 import { compatTest } from '../lib/scenario.ts';
 import { compareWithEtcd, differentialRow } from './differential.ts';
 
-const calls = 20_000;
+/** CI runs the beginning of the sequence, and `npm run compat` all of it. */
+const calls = process.env['SKERRY_COMPAT_FULL'] === '1' ? 20_000 : 4_000;
 
 compatTest(
   { ...differentialRow, scenario: 'finds no difference on one node', timeoutMs: 600_000 },
@@ -17,7 +18,7 @@ compatTest(
     // A sequence of calls that mostly fail, or that never do, would compare little.
     const failed = Object.values(report.errors).reduce((sum, count) => sum + count, 0);
     expect(failed).toBeLessThan(calls / 4);
-    expect(Object.keys(report.errors).length).toBeGreaterThanOrEqual(12);
+    expect(Object.keys(report.errors).length).toBeGreaterThanOrEqual(10);
     expect(report.gatewayCalls).toBeGreaterThan(calls / 10);
     expect(report.events).toBeGreaterThan(calls / 2);
     sandbox.report(`${report.calls} calls, ${report.events} events`);

@@ -66,7 +66,7 @@ func (g *generator) call() call {
 		return g.route(putMethod, g.put())
 	case roll < 58:
 		return g.route(deleteMethod, g.deleteRange())
-	case roll < 86:
+	case roll < 84:
 		return g.route(txnMethod, g.txn(0))
 	case roll < 88:
 		return g.invalid()
