@@ -17,7 +17,7 @@ beforeAll(async () => {
   db = await connect({ endpoints: [dev.nodes()[0]?.client ?? ''] });
   await Promise.all([
     ...['a', 'a/b', 'a//b', 'line\nbreak', 'app/mode'].map((key) => db.set(key, `of ${key}`)),
-    db.set('bytes', Uint8Array.of(0xff, 0)),
+    db.txn({ then: [{ set: 'bytes', value: Uint8Array.of(0xff, 0), flags: '18446744073709551615' }] }),
     db.counter('count').add(-9_007_199_254_740_991n),
     db.setOf('tags').add('red'),
     db.flag('off').disable(),
@@ -50,6 +50,12 @@ describe('a backup', () => {
   test('has what is acknowledged also when the last write changed nothing', async () => {
     await db.delete('not there');
     expect(await dev.skerry('backup', 'save', join(dev.folder, 'after.jsonl'))).toMatchObject({ code: 0, err: '' });
+  });
+
+  test('brings back the flags of a key', async () => {
+    await db.delete('bytes');
+    expect(await dev.skerry('backup', 'restore', file, '--mode', 'merge')).toMatchObject({ code: 0 });
+    expect((await db.list('bytes')).entries).toMatchObject([{ flags: '18446744073709551615' }]);
   });
 
   test('is for its owner alone, and whole, also packed', async () => {

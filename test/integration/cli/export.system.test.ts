@@ -20,7 +20,7 @@ test('an export in lines brings back every key of each type after all was delete
   const note = db.document<{ lines: string[]; n?: number }>('note');
   await Promise.all([
     ...['a', 'a/b', 'x/', 'a//b', 'line\nbreak'].map((key) => db.set(key, `of ${key}`)),
-    db.set('bytes', Uint8Array.of(0xff, 0)),
+    db.txn({ then: [{ set: 'bytes', value: Uint8Array.of(0xff, 0), flags: '18446744073709551615' }] }),
     db.counter('count').add(-9_007_199_254_740_991n),
     db.counter('zero').add(0),
     db.setOf('tags').add('red'),
@@ -44,6 +44,7 @@ test('an export in lines brings back every key of each type after all was delete
   expect(await dev.skerry('kv', 'import', first)).toMatchObject({ code: 0 });
   expect(await dev.skerry('kv', 'export', second, '--format', 'jsonl')).toEqual(exported);
   expect(readFileSync(second, 'utf8')).toBe(readFileSync(first, 'utf8'));
+  expect(readFileSync(second, 'utf8')).toContain('"consulFlags":"18446744073709551615"');
 
   // Its history came along, so what was written since stays.
   await note.change((draft) => void draft.lines.push('eggs'));
