@@ -1,4 +1,5 @@
 import { clientBugs } from './bugs-client.ts';
+import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
 import { lockBugs } from './bugs-locks.ts';
 import { mergeBugs } from './bugs-merge.ts';
@@ -20,5 +21,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...placementBugs,
   ...mergeBugs,
   ...historyBugs,
+  ...frontEndBugs,
   ...storageBugs,
 ];

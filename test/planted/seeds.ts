@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -20,6 +20,8 @@ interface Simulator {
   /** To one that records history. */
   readonly withHistory: (plan: unknown) => unknown;
   readonly withThreeRegions: (plan: unknown) => unknown;
+  /** To one with the calls of the etcd and Consul front ends. */
+  readonly withFrontEnds: unknown;
   runSeed(
     seed: number,
     options: { readonly adjust?: unknown },
@@ -30,6 +32,7 @@ const [index = '', first = '1', count = '1', worlds = 'simulator'] = process.arg
 const {
   runSeed,
   withBank,
+  withFrontEnds,
   withHistory,
   withPlacement,
   withReturns,
@@ -45,6 +48,7 @@ const adjust = {
   splits: withSplits,
   returns: withReturns,
   voters: withVoters,
+  frontEnds: withFrontEnds,
   history: (plan: unknown) => withHistory(withThreeRegions(plan)),
 }[worlds];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed++) {

@@ -38,6 +38,7 @@ export {
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export { answerQuery } from './reads/history-queries.ts';
 export { replayAll } from './state/history/replay.ts';
+export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
 export { isOfKey, positionsOfKey } from './state/regions/seen-in.ts';
 export { closedWayBack, storedFacts, type StoredFacts } from './stored-facts.ts';

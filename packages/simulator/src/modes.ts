@@ -1,4 +1,5 @@
 import { withBank, withUsers } from './draw-users.ts';
+import { withFrontEnds } from './front-ends/plan.ts';
 import { withHistory, withThreeRegions } from './history/plan.ts';
 import { withLastingFaults } from './lasting-faults.ts';
 import { withPlacement } from './placement.ts';
@@ -19,6 +20,7 @@ export const modeNames = [
   'lasting',
   'voters',
   'history',
+  'front-ends',
 ] as const;
 
 export type Modes = { readonly [name in (typeof modeNames)[number]]?: boolean };
@@ -34,7 +36,9 @@ export function adjustOf({
   lasting,
   voters,
   history,
+  'front-ends': frontEnds,
 }: Modes): (plan: Plan) => Plan {
+  if (frontEnds) return withFrontEnds;
   const adjust = (drawn: Plan): Plan => {
     if (voters) return withVoters(drawn);
     if (returns) return withReturns(drawn);

@@ -39,6 +39,8 @@ export interface RegionsPlan {
   readonly returns?: ReturnsPlan;
   /** Present in the `--voters` mode, which has a workload and a checker of its own. */
   readonly voters?: VotersPlan;
+  /** Present in the `--front-ends` mode, which has its own workload and checkers too, and the same operator. */
+  readonly frontEnds?: VotersPlan;
 }
 
 export interface VotersPlan {

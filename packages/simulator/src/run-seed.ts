@@ -4,13 +4,13 @@ import { Client } from './clients/client.ts';
 import { Journal } from './clients/journal.ts';
 import { drawWorld } from './draw-users.ts';
 import { Faults } from './faults.ts';
+import { FrontEndsRun } from './front-ends/run.ts';
 import { judgeHistories } from './history/judge-history.ts';
 import { operateHistory } from './history/operator.ts';
 import { judge } from './judge.ts';
 import { runLastingFaults } from './lasting-faults.ts';
 import { LinkFaults } from './link-faults.ts';
 import { becomeWhole } from './liveness.ts';
-import type { VotersPlan } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
 import { runUntilOpen, startReturns } from './returns/returns.ts';
 import { askForSplits } from './splits.ts';
@@ -48,7 +48,11 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const plan = options.adjust?.(drawn) ?? drawn;
   const journal: Journal = new Journal(() => system.queue.nowMs);
   const system = new System(plan, random.fork(), { sink: options.sink ?? null, position: () => journal.position });
-  if (plan.voters !== undefined) return runVoters(system, plan.voters, random);
+  if (plan.voters !== undefined) {
+    const { VotersRun } = await import('./voters/run.ts');
+    return runOwnWorkload(system, new VotersRun(system, plan.voters, random));
+  }
+  if (plan.frontEnds !== undefined) return runOwnWorkload(system, new FrontEndsRun(system, plan.frontEnds, random));
   const violations: RunViolation[] = [];
   const counts: Counts = { open: 0, nextValue: 1, stopped: false };
   const users = await usersOf(system, { journal, counts });
@@ -103,9 +107,10 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   return resultOf(system, { violations, unknown: verdict.unknown, operations: journal.callCount });
 }
 
-async function runVoters(system: System, plan: VotersPlan, random: SeededRandom): Promise<RunResult> {
-  const { VotersRun } = await import('./voters/run.ts');
-  const run = new VotersRun(system, plan, random);
+/** A mode that has its own clients and checkers. */
+type OwnWorkload = Pick<FrontEndsRun, 'run' | 'violations' | 'callCount'>;
+
+async function runOwnWorkload(system: System, run: OwnWorkload): Promise<RunResult> {
   const crashes = await run.run().then(
     () => [],
     (error: unknown) => [crashOf(error)],

@@ -98,6 +98,10 @@ export const sometimesNames = [
   'global lock acquired',
   'global lock lost',
   'global lock taken from a paused holder',
+  'guarded write refused',
+  'lock region moved',
+  'rule change refused for a lease',
+  'range reproduced by changes',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

@@ -104,8 +104,9 @@ export function regionRandom(seed: number, index: number): SeededRandom {
 }
 
 /** True if the settings of region `index` name region `other`. */
-function isConfigured({ returns, voters }: Plan, index: number, other: number): boolean {
-  return returns?.knows[index]?.includes(other) ?? (other !== index && other < (voters?.founders ?? Infinity));
+function isConfigured({ returns, voters, frontEnds }: Plan, index: number, other: number): boolean {
+  const founders = (voters ?? frontEnds)?.founders ?? Infinity;
+  return returns?.knows[index]?.includes(other) ?? (other !== index && other < founders);
 }
 
 function planOf(plan: Plan, index: number): Plan {

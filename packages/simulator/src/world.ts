@@ -1,4 +1,5 @@
 import { assertPresent, type NodeId, type RegionId, type SeededRandom } from '@skerry/base';
+import { isStreamed } from '@skerry/protocol';
 import type {
   Answer,
   ClientRequest,
@@ -97,6 +98,8 @@ export class World {
   /** Called when the disk gave out, and the process must end. */
   onDiskFailure: (machine: Machine, failure: DiskFailure) => void = () => {};
   onWiped: (machine: Machine) => void = () => {};
+  /** Called before a node's frames and entries leave for other regions. */
+  onLinkEffects: (machine: Machine) => void = () => {};
   clientPort: ClientPort | null = null;
   /** null: nobody asks for them in this world. */
   readonly ownWrites: OwnWrites | null;
@@ -236,6 +239,12 @@ export class World {
     return this.machine(name as NodeId).incarnation !== Number.parseInt(rest, 10);
   }
 
+  /** The client of a watch has room for the next page. */
+  ready(handle: RequestHandle): void {
+    const open = this.#open.get(handle);
+    open?.machine.input(open.life, () => open.machine.replica?.watchReady(handle, open.machine.now));
+  }
+
   cancel(handle: RequestHandle): void {
     const open = this.#open.get(handle);
     if (open === undefined) return;
@@ -248,7 +257,7 @@ export class World {
     const open = this.#open.get(handle);
     this.trace.line(`${machine.name} > #${handle} ${describeAnswer(answer)}`);
     if (open === undefined || open.over) return;
-    if (answer.kind !== 'watch') this.#open.delete(handle);
+    if (!isStreamed(answer)) this.#open.delete(handle);
     if (this.losesAnswers && this.#clientNet.uint32() % 8 === 0) {
       open.over = true;
       this.#open.delete(handle);
@@ -259,7 +268,7 @@ export class World {
     const { label } = machine;
     const seen = this.plan.others.length > 0 ? (machine.replica?.seen() ?? null) : null;
     // Of a watch several come, and a connection keeps their order.
-    this.queue.after(answer.kind === 'watch' ? 1 : this.#clientDelayMs(), () =>
+    this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>
       open.asker.onAnswer(answer, label, seen),
     );
   }
@@ -286,7 +295,10 @@ export class World {
       onBatchDurable: (machine, writes) => this.observer.durable(machine, writes),
       onCrashInTurn: (machine) => this.onCrashInTurn(machine),
       onDiskFailure: (machine, failure) => this.onDiskFailure(machine, failure),
-      onLink: (machine, effects) => this.#options.onLink(machine, effects),
+      onLink: (machine, effects) => {
+        this.onLinkEffects(machine);
+        this.#options.onLink(machine, effects);
+      },
     };
   }
 }

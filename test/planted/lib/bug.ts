@@ -16,6 +16,8 @@ export type Bench =
   | { readonly kind: 'voters' }
   /** Regions record history. */
   | { readonly kind: 'history' }
+  /** Clients make the calls of the etcd and Consul front ends, and operators move lock regions. */
+  | { readonly kind: 'frontEnds' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
   | { readonly kind: 'raft' }
   /** Unit tests: files, from the repository's folder. */
@@ -45,6 +47,7 @@ export const splits: Bench = { kind: 'splits' };
 export const returningRegions: Bench = { kind: 'returns' };
 export const votingRegions: Bench = { kind: 'voters' };
 export const history: Bench = { kind: 'history' };
+export const frontEnds: Bench = { kind: 'frontEnds' };
 export const raft: Bench = { kind: 'raft' };
 
 export function tests(...files: string[]): Bench {

@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomPick, type NodeId, type SeededRandom } from '@skerry/base';
-import type { Answer, RequestHandle, Seen, WriteId, WriteOperation } from '@skerry/replica';
+import type { Answer, ProgramOperation, RequestHandle, Seen, WriteId, WriteOperation } from '@skerry/replica';
 import type { World } from '../world.ts';
 
 /** How a write ended for its client. */
@@ -21,7 +21,7 @@ export type CallEnd =
 export interface WriteCallOptions {
   readonly world: World;
   readonly random: SeededRandom;
-  readonly operation: WriteOperation;
+  readonly operation: WriteOperation | ProgramOperation;
   readonly id: Omit<WriteId, 'retry' | 'answeredBelow'>;
   readonly answeredBelow: () => number;
   /** null: blocking. */

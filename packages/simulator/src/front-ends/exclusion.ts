@@ -1,0 +1,107 @@
+import type { RegionId } from '@skerry/base';
+import { refusalOfGuardedWrite } from '@skerry/replica';
+import type { Machine } from '../machine.ts';
+import type { System } from '../system.ts';
+import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
+
+/** The prefixes that get rules. Each has one counter, which only guarded writes change, and one key for leases and sessions. */
+export const prefixes = ['', 'a/', 'a/b/', 'c/'] as const;
+export const counterKeys: readonly string[] = prefixes.map((prefix) => `${prefix}counter`);
+export const lockKeys: readonly string[] = prefixes.map((prefix) => `${prefix}lock`);
+
+/** What a region had committed when it was last seen. */
+interface Standing {
+  readonly life: World['firstLife'];
+  readonly applied: number;
+  /** The lock keys for which it accepts guarded writes, and those that one of its leases holds. */
+  readonly accepts: readonly string[];
+  readonly holds: readonly string[];
+}
+
+/** Checks that only a prefix's lock region accepts its guarded writes: by what clients are told, and by each region's state. */
+export class Exclusion {
+  readonly violations: RunViolation[] = [];
+  readonly #system: System;
+  /** Every rule that an operator has tried to set. */
+  readonly #assigned: { readonly prefix: string; readonly region: string | null }[] = [];
+  readonly #standings: Map<RegionId, Standing> = new Map();
+  /** By counter and count: the region that acknowledged the increment. */
+  readonly #counts: Map<string, RegionId> = new Map();
+  #hasEvicted = false;
+
+  constructor(system: System) {
+    this.#system = system;
+    for (const world of system.worlds) world.onLinkEffects = (machine) => this.#observe(world, machine);
+  }
+
+  assigning(prefix: string, region: string | null): void {
+    this.#assigned.push({ prefix, region });
+  }
+
+  /** A region has applied a guarded write. `count`: it was a successful increment to this count. */
+  accepted({ region, index }: World, key: string, count: number | null): void {
+    const { plan, worlds, sometimes } = this.#system;
+    const wasAlone = index === 0 && plan.frontEnds?.founders === 1;
+    if (!this.#isExclusive(key)) return;
+    if (!wasAlone && !this.#assigned.some((rule) => key.startsWith(rule.prefix) && rule.region === region))
+      this.#report(`${region} accepted a guarded write of ${key}, which no rule ever assigned to it`);
+    // A region that loses its data loses the increments that it had not replicated.
+    if (count === null || worlds.some(({ firstLife }) => firstLife !== null)) return;
+    const other = this.#counts.get(`${key} ${count}`);
+    if (other !== undefined) this.#report(`both ${other} and ${region} incremented ${key} to ${count}`);
+    this.#counts.set(`${key} ${count}`, region);
+    if ((this.#counts.get(`${key} ${count - 1}`) ?? region) !== region) sometimes.saw('lock region moved');
+  }
+
+  /** Every eviction in this mode is of a live region. */
+  #isExclusive(key: string): boolean {
+    return (
+      !this.#hasEvicted && !this.#assigned.some(({ prefix, region }) => key.startsWith(prefix) && region === 'any')
+    );
+  }
+
+  /** Runs before anything that the node has applied can reach another region. */
+  #observe(world: World, { replica }: Machine): void {
+    const [partition] = replica?.partitionsForTests ?? [];
+    if (partition === undefined) return;
+    const { state, turn } = partition;
+    const known = this.#standings.get(world.region);
+    if (known?.life === world.firstLife && known.applied >= state.applied) return;
+    this.#hasEvicted ||= [...state.header.regions.values()].some(({ evicted }) => evicted);
+    // A region applies no write before it has recorded the regions in its settings, or before it has left the log of a backup.
+    const isServing =
+      turn.options.regions.every(({ region }) => state.header.regions.has(region)) &&
+      !turn.restored.has(state.header.origin);
+    const keys = isServing ? lockKeys : [];
+    const isHeld = (key: string): boolean => {
+      const lease = state.read(key)?.lease ?? null;
+      return lease !== null && (state.leases.find(lease)?.ttlMs ?? 0) > 0;
+    };
+    const accepts = keys.filter((key) => refusalOfGuardedWrite(state, [{ key }]) === null);
+    this.#standings.set(world.region, {
+      life: world.firstLife,
+      applied: state.applied,
+      accepts,
+      holds: keys.filter(isHeld),
+    });
+    for (const key of accepts) if (this.#isExclusive(key)) this.#checkOthers(world.region, key);
+  }
+
+  #checkOthers(region: RegionId, key: string): void {
+    for (const [other, { life, accepts, holds }] of this.#standings) {
+      if (other === region || life !== this.#system.world(other).firstLife) continue;
+      if (accepts.includes(key)) this.#report(`both ${region} and ${other} accept guarded writes of ${key}`);
+      else if (holds.includes(key))
+        this.#report(`${region} accepts guarded writes of ${key}, which a lease of ${other} holds`);
+    }
+  }
+
+  #report(message: string): void {
+    if (this.violations.length < 20)
+      this.violations.push({
+        invariant: 'lock region',
+        message: `at ${Math.round(this.#system.queue.nowMs)} ms, ${message}`,
+      });
+  }
+}

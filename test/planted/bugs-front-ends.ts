@@ -1,0 +1,85 @@
+import { frontEnds, tests, type PlantedBug } from './lib/bug.ts';
+
+const directory = 'packages/replica/src/state';
+const claims = `${directory}/lock-regions/claims.ts`;
+const model = tests(`${directory}/lock-regions/claims.test.ts`);
+const scenes = tests('packages/replica/src/scenes/regions/lock-regions.test.ts');
+
+/** Bugs in the operations of the etcd and Consul front ends, and in lock regions. */
+export const frontEndBugs: readonly PlantedBug[] = [
+  {
+    name: 'changes-replay-omits-deletions',
+    what: 'A watch that catches up from the history omits deletions, which a watch on another node has reported.',
+    edits: [
+      {
+        file: 'packages/replica/src/reads/revision-watcher.ts',
+        find: 'return this.#pageOf(step.value, facts.compactedRevision);',
+        replace:
+          'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, facts.compactedRevision);',
+      },
+    ],
+    bench: frontEnds,
+  },
+  {
+    name: 'changes-omit-flags',
+    what: 'Every watch reports its events without their flags, so they do not add up to the ranges.',
+    edits: [
+      {
+        file: 'packages/replica/src/reads/revision-watcher.ts',
+        find: ': stateOf(key, one);',
+        replace: ": { ...stateOf(key, one), flags: '0' };",
+      },
+    ],
+    bench: frontEnds,
+  },
+  {
+    name: 'lock-region-ignores-branches',
+    what: 'The conditions of a branch do not make its writes guarded, so every region accepts an etcd transaction.',
+    edits: [
+      {
+        file: `${directory}/program/guarded.ts`,
+        find: 'conditionsOf(step).length > 0',
+        replace: "step.kind !== 'branch' && conditionsOf(step).length > 0",
+      },
+    ],
+    bench: frontEnds,
+  },
+  {
+    name: 'lock-region-taken-while-claimed',
+    what: 'A region takes a prefix as soon as all regions have the rule, although the earlier lock region still accepts it.',
+    edits: [
+      {
+        file: claims,
+        find: 'isFree(claimOn(other, prefix)) &&',
+        replace: '(isFree(claimOn(other, prefix)) || isUnanimous) &&',
+      },
+    ],
+    bench: frontEnds,
+  },
+  {
+    name: 'lock-region-left-under-leases',
+    what: 'A region gives up the keys of a longer prefix while its leases hold some of them.',
+    edits: [{ file: claims, find: " && !hasLeases('all', prefix, leases)", replace: '' }],
+    bench: model,
+  },
+  {
+    name: 'lock-region-trusts-old-records',
+    what: 'A rebuilt or restored region takes a prefix by records that were written before the others knew of it.',
+    edits: [
+      {
+        file: claims,
+        find: 'namesOf(other.knows, view) === namesOf(knows, view)',
+        replace: "namesOf(other.knows, view) !== ''",
+      },
+    ],
+    bench: model,
+  },
+  {
+    name: 'lock-region-taken-before-earlier-writes',
+    what: 'A successor accepts guarded writes during the state exchange that brings the earlier ones.',
+    edits: [
+      { file: claims, find: '=> view.hasApplied(positions);', replace: '=> view.hasApplied(positions) || true;' },
+    ],
+    bench: scenes,
+  },
+];
