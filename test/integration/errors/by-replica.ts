@@ -235,6 +235,18 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
   ],
+  WRONG_LOCK_REGION: [
+    {
+      what: 'a write with a lease to a key without a lock region, in a cluster of two regions',
+      on: { config: { regions: [{ region: 'region-2', urls: [] }] } },
+      provoke: async (node) => {
+        await ask(node, { kind: 'setHistory', enabled: true });
+        const steps = [{ kind: 'put', key: 'k', value: byte, lease: 'etcd.1' }] as const;
+        return codeOf(node, { kind: 'program', steps, consistent: true });
+      },
+      counted,
+    },
+  ],
   PREFIX_LEASED: [
     {
       what: 'removing a lock-region rule while a key under it has a lease',

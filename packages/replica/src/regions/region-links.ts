@@ -78,7 +78,9 @@ export class RegionLinks {
   elected(): void {
     if (startsOnCausalMerge(this.#partition)) this.#partition.proposals.proposeOwn({ kind: 'goByNames' });
     // A write from before its partition knows the other regions reaches them only by state exchange, without its author.
-    if (this.#partition.turn.historyDefault.isWanted) this.#addConfigured();
+    // A guarded write would be accepted as in a cluster of one region.
+    const { turn, state } = this.#partition;
+    if (turn.historyDefault.isWanted || state.header.history.isEnabled) this.#addConfigured();
     this.#publishedLog = null;
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
     this.logReceiver.heard();

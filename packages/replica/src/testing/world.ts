@@ -97,6 +97,7 @@ interface StartOptions {
   readonly alone?: boolean;
   /** It is told that its disk is a backup. */
   readonly restoredAs?: number;
+  readonly hasFrontEnd?: boolean;
 }
 
 /** A region of replicas in one process under virtual time: frames take 1 ms, a sync takes 2 ms, unless a test says otherwise. */
@@ -160,7 +161,7 @@ export class World {
     return this.#machine(name).replica !== null;
   }
 
-  start(name: string, { join = false, alone = false, restoredAs }: StartOptions = {}): void {
+  start(name: string, { join = false, alone = false, restoredAs, hasFrontEnd = false }: StartOptions = {}): void {
     const machine = this.#machine(name);
     const voters = this.names.slice(0, this.#options.votersAtStart ?? this.names.length);
     machine.replica = new Replica(
@@ -173,6 +174,7 @@ export class World {
         partitionCount: this.#options.partitionCount ?? 1,
         bootstrap: voters.includes(machine.name) && !join ? voters : null,
         isSoleVoter: alone,
+        hasFrontEnd,
         history: this.#options.history ?? false,
         ...(restoredAs === undefined ? {} : { restoredAs: replicaId(restoredAs) }),
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),

@@ -172,3 +172,13 @@ test('the ledger tells of keys alone that may be read', () => {
   const decision = ask({ kind: 'conflicts', prefix: '', limit: 10 }, app);
   expect(shownBy(decision, answer, app)).toMatchObject({ entries: [{ key: 'app/1' }] });
 });
+
+test('a caller sees the lock-region rules that concern its keys, and an operator sees all', () => {
+  const rules = ['', 'app/db/', 'secret/'].map((prefix) => ({ prefix, region: null, acceptedIn: [], pending: null }));
+  const shown = (rights: Rights): unknown => {
+    const decision = ask({ kind: 'lockRegions' }, rights);
+    return decision.kind === 'pass' && decision.show?.({ kind: 'lockRegions', rules }, rights);
+  };
+  expect(shown(writer)).toMatchObject({ rules: rules.slice(0, 2) });
+  expect(shown(operator)).toMatchObject({ rules });
+});

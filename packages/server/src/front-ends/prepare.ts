@@ -21,6 +21,10 @@ export async function prepareRegion({ requests, log, signal }: Preparation): Pro
   for (const operation of operations) {
     for (;;) {
       const answer = await requests.ask({ operation, timeoutMs: null }, null).answer;
+      if (answer.kind === 'historyStatus' && answer.partitions.length > 1)
+        log.error(
+          `the etcd and Consul APIs require one partition, but this region has ${answer.partitions.length}; remove etcdPort and consulPort, or restore a backup into a new cluster`,
+        );
       if (answer.kind !== 'error') break;
       if (answer.code !== 'NO_LEADER' && answer.detail !== reported) {
         reported = answer.detail;

@@ -1,5 +1,4 @@
-import { compareText } from '@skerry/base';
-import { anyRegion, prefixEnd, type KeyInterval } from '@skerry/api';
+import { anyRegion, inInterval, isEmptyInterval, prefixEnd, type KeyInterval } from '@skerry/api';
 import type { Machine } from '../machine.ts';
 import type { Rejection } from '../result.ts';
 import { claimOn, isAccepting, lockRegionOf, mergeRules, ruleFor, type LockRecord, type LockRule } from './record.ts';
@@ -9,8 +8,7 @@ import { otherRecords, ownRecord, peersOf } from './stored.ts';
 export function refusalOfGuardedWrite(machine: Machine, intervals: readonly KeyInterval[]): Rejection | null {
   if (intervals.length === 0 || machine.header.regions.size === 0) return null;
   const own = ownRecord(machine) ?? { rules: [] };
-  const keys = intervals.flatMap((interval) => samplesOf(interval, own.rules));
-  const unclaimed = keys.filter((key) => !isAccepting(claimOn(own, key)));
+  const unclaimed = samplesOf(intervals, own.rules).filter((key) => !isAccepting(claimOn(own, key)));
   if (unclaimed.length === 0) return null;
   const others = otherRecords(machine);
   const rules = mergeRules([own.rules, ...others.map((other) => other.rules)]);
@@ -20,12 +18,13 @@ export function refusalOfGuardedWrite(machine: Machine, intervals: readonly KeyI
   return { kind: 'rejected', code: 'WRONG_LOCK_REGION', detail: explain(machine, key, { rules, others }) };
 }
 
-/** One key from each stretch of the interval in which the longest matching prefix does not change. */
-function samplesOf({ key, end }: KeyInterval, rules: readonly LockRule[]): string[] {
-  if (end === undefined) return [key];
-  const isBeforeEnd = (one: string): boolean => end === '' || compareText(one, end) < 0;
+/** A key from each stretch of the intervals in which the longest matching prefix does not change. */
+function samplesOf(intervals: readonly KeyInterval[], rules: readonly LockRule[]): string[] {
+  const starts = intervals.flatMap((interval) => (isEmptyInterval(interval) ? [] : [interval.key]));
+  const ranges = intervals.filter(({ end }) => end !== undefined);
+  if (ranges.length === 0) return starts;
   const borders = rules.flatMap(({ prefix }) => [prefix, prefixEnd(prefix) ?? prefix]);
-  return [key, ...borders.filter((border) => compareText(border, key) > 0)].filter(isBeforeEnd);
+  return [...starts, ...borders.filter((border) => ranges.some((range) => inInterval(border, range)))];
 }
 
 function explain(

@@ -1,0 +1,349 @@
+import { regionId, utf8Encode } from '@skerry/base';
+import { lockRulesMax, type Answer, type LockRegionRule, type Operation, type ProgramStep } from '@skerry/api';
+import { describe, expect, it } from 'vitest';
+import { featuresOfEveryNode, features } from '../../state/features.ts';
+import { leaseScanMax } from '../../state/lock-regions/leased-keys.ts';
+import { evict, healed, only, started } from '../../testing/evictions.ts';
+import { program } from '../../testing/programs.ts';
+import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { set } from '../../testing/world.ts';
+
+const value = utf8Encode('v');
+const done = { kind: 'done' };
+const always = {
+  interval: { key: 'k' },
+  relation: '>',
+  operand: { kind: 'modRevision', number: 0 },
+  ifEmpty: true,
+} as const;
+const guardedPut = (key: string): Operation => program({ kind: 'put', key, value, onlyIf: always });
+
+function cluster(count: number, options: RegionsOptions = {}): RegionsWorld {
+  return started(count, { history: true, ...options });
+}
+
+function assign(world: RegionsWorld, by: string, [prefix, region]: readonly [string, string | null]): Answer {
+  return world.ask(by, { kind: 'setLockRegion', prefix, region: region === null ? null : regionId(region) });
+}
+
+/** Three regions, or as many as given, in which the rule is in effect. */
+function withRule(rule: readonly [string, string], count = 3, options: RegionsOptions = {}): RegionsWorld {
+  const world = cluster(count, options);
+  expect(assign(world, 'r1', rule)).toEqual(done);
+  world.run(1_500);
+  return world;
+}
+
+/** The running regions that apply a guarded write of the key. */
+function accepting(world: RegionsWorld, key: string): string[] {
+  const running = world.regions.filter((region) => world.world(region).isUp('n1'));
+  return running.filter((region) => world.ask(region, guardedPut(key)).kind === 'program');
+}
+
+/** Like {@link accepting} after a while, and fails if two regions accept at any time until then. */
+function acceptingLater(world: RegionsWorld, key: string, forMs = 2_000): string[] {
+  for (const endMs = world.nowMs + forMs; world.nowMs < endMs; world.run(20)) {
+    const running = world.regions.filter((region) => world.world(region).isUp('n1'));
+    const calls = running.map((region) => world.call(region, guardedPut(key)));
+    expect(calls.filter((call) => world.settle(call).kind === 'program').length).toBeLessThan(2);
+  }
+  return accepting(world, key);
+}
+
+function rules(world: RegionsWorld, region: string): readonly LockRegionRule[] {
+  const answer = world.ask(region, { kind: 'lockRegions' });
+  return answer.kind === 'lockRegions' ? answer.rules : expect.unreachable();
+}
+
+function hold(world: RegionsWorld, region: string, key: string): () => void {
+  const lease = 'etcd.1';
+  world.ask(region, { kind: 'leaseGrant', lease, ttlMs: 600_000, key: '' });
+  expect(world.ask(region, program({ kind: 'put', key, value, lease }))).toMatchObject({ outcome: 'applied' });
+  return () => void world.ask(region, { kind: 'leaseRevoke', lease, key: '' });
+}
+
+describe('a guarded write', () => {
+  it('needs no rule in a cluster of one region, and is refused without one in a larger cluster', () => {
+    expect(accepting(cluster(1), 'k')).toEqual(['r1']);
+    const world = cluster(2);
+    expect(accepting(world, 'k')).toEqual([]);
+    expect(world.ask('r2', guardedPut("it's/k"))).toEqual({
+      kind: 'error',
+      code: 'WRONG_LOCK_REGION',
+      detail: expect.stringContaining(
+        String.raw`"it's/k", because the key has no lock region. To assign one, run: skerry lock-region set 'it'\''s/' r2`,
+      ),
+    });
+  });
+
+  it('follows the longest prefix, also while regions are disconnected, and other writes work everywhere', () => {
+    const world = withRule(['', 'r1']);
+    assign(world, 'r3', ['a/', 'r2']);
+    assign(world, 'r3', ['a/any/', 'any']);
+    world.run(1_500);
+    only(world);
+    expect(['a', 'a/k', 'a/any/k'].map((key) => accepting(world, key))).toEqual([['r1'], ['r2'], ['r1', 'r2', 'r3']]);
+    expect(world.ask('r3', guardedPut('a/k'))).toMatchObject({
+      detail: expect.stringMatching(/"a\/k".* its lock region is r2\..* skerry lock-region set a\/ r3 --home r2$/),
+    });
+    expect(world.ask('r3', program({ kind: 'put', key: 'a/k', value }))).toMatchObject({ outcome: 'applied' });
+    expect(world.ask('r3', { kind: 'swap', key: 'a/k', oldValue: value, newValue: null })).toMatchObject({
+      valid: true,
+    });
+  });
+
+  it('of an interval needs every key in it', () => {
+    const world = withRule(['b', 'r1'], 2);
+    assign(world, 'r1', ['bb', 'r2']);
+    world.run(1_500);
+    const remove = (key: string, end: string): string =>
+      world.ask('r1', program({ kind: 'delete', interval: { key, end }, onlyIf: always })).kind;
+    expect([remove('b', 'bb'), remove('bc', 'c')]).toEqual(['program', 'program']);
+    expect([remove('b', 'c'), remove('bc', 'c0'), remove('bc', ''), remove('a', 'ba')]).toEqual(Array(4).fill('error'));
+  });
+});
+
+describe('a first rule', () => {
+  it('takes effect only when all regions have it, and the shorter rule applies until then', () => {
+    const world = withRule(['', 'r1']);
+    only(world, 'r1r2');
+    assign(world, 'r2', ['a/', 'r2']);
+    expect(acceptingLater(world, 'a/k')).toEqual(['r1']);
+    expect(rules(world, 'r2')[1]).toMatchObject({ acceptedIn: ['r1'], pending: 'waiting for r3 to confirm the rule' });
+    world.heal();
+    expect(acceptingLater(world, 'a/k', 3_000)).toEqual(['r2']);
+    expect(rules(world, 'r3')[1]).toEqual({ prefix: 'a/', region: 'r2', acceptedIn: ['r2'], pending: null });
+  });
+
+  it('that two regions set at the same time has one winner', () => {
+    const world = cluster(2);
+    only(world);
+    for (const region of world.regions) expect(assign(world, region, ['', region])).toEqual(done);
+    expect(acceptingLater(world, 'k', 500)).toEqual([]);
+    world.heal();
+    expect(acceptingLater(world, 'k')).toEqual([rules(world, 'r1')[0]?.region]);
+    expect(rules(world, 'r2')).toEqual(rules(world, 'r1'));
+  });
+
+  it('for a longer prefix is refused under a known lease, and waits for a lease that was granted at the same time', () => {
+    const world = withRule(['', 'r1'], 2);
+    only(world);
+    const release = hold(world, 'r1', 'a/lock');
+    expect(assign(world, 'r2', ['a/', 'r2'])).toEqual(done);
+    world.heal();
+    expect(acceptingLater(world, 'a/k')).toEqual(['r1']);
+    expect(rules(world, 'r2')[1]?.pending).toContain('waiting for r1 to give up the prefix');
+    expect(assign(world, 'r2', ['a/l', 'any'])).toMatchObject({ code: 'PREFIX_LEASED' });
+    release();
+    expect(acceptingLater(world, 'a/k')).toEqual(['r2']);
+  });
+
+  it('is not delayed by native leases of other regions', () => {
+    const world = cluster(2);
+    world.ask('r2', { kind: 'leaseGrant', lease: 'native', ttlMs: 600_000, key: 'k' });
+    world.ask('r2', { kind: 'set', key: 'k', value, consistent: true, lease: 'native' });
+    assign(world, 'r2', ['', 'r1']);
+    expect(acceptingLater(world, 'k2')).toEqual(['r1']);
+  });
+
+  it('waits for the locks that a region granted while it was the only one', () => {
+    const world = startedApart();
+    const release = hold(world, 'r1', 'lock');
+    join(world);
+    expect(accepting(world, 'k')).toEqual([]);
+    assign(world, 'r2', ['', 'r2']);
+    expect(acceptingLater(world, 'k', 3_000)).toEqual([]);
+    release();
+    expect(acceptingLater(world, 'k')).toEqual(['r2']);
+  });
+
+  it('of a single region stays in effect when a region is added', () => {
+    const world = startedApart();
+    hold(world, 'r1', 'lock');
+    expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
+    only(world);
+    join(world);
+    expect(accepting(world, 'k')).toEqual(['r1']);
+    world.heal();
+    expect(acceptingLater(world, 'k', 3_000)).toEqual(['r1']);
+    expect(rules(world, 'r2')).toMatchObject([{ region: 'r1', pending: null }]);
+  });
+
+  it('is refused for an unknown region, with a region of 0.2, with several partitions, and beyond the limit', () => {
+    const world = cluster(1);
+    expect(assign(world, 'r1', ['', 'r9'])).toMatchObject({ code: 'REGION_UNKNOWN' });
+    expect(assign(world, 'r1', ['x'.repeat(1_025), 'r1'])).toMatchObject({ code: 'KEY_TOO_LONG' });
+    for (let at = 0; at < lockRulesMax; at++) assign(world, 'r1', [`${at}/`, 'r1']);
+    expect(assign(world, 'r1', ['', 'r1'])).toMatchObject({ code: 'LIMIT_EXCEEDED' });
+    expect(assign(cluster(1, { partitionCount: 2 }), 'r1', ['', 'r1'])).toMatchObject({ code: 'BAD_REQUEST' });
+    const featuresOf = (region: string): readonly string[] => (region === 'r2' ? featuresOfEveryNode : features);
+    expect(assign(cluster(2, { nodes: [1, 2], featuresOf }), 'r1', ['', 'r1'])).toMatchObject({
+      code: 'UPGRADE_FIRST',
+      detail: expect.stringContaining('of r2'),
+    });
+  });
+});
+
+function startedApart(): RegionsWorld {
+  const world = new RegionsWorld({ nodes: [1, 1], joined: 1, history: true });
+  world.awaitLeaders();
+  world.run(500);
+  return world;
+}
+
+function join(world: RegionsWorld): void {
+  world.ask('r1', { kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2'] });
+  world.ask('r2', { kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1'] });
+}
+
+describe('a change of a rule', () => {
+  it('needs the lock region and no lease under the prefix, but no third region', () => {
+    const world = withRule(['a/', 'r1']);
+    only(world, 'r1r2');
+    expect(assign(world, 'r2', ['a/', 'r2'])).toMatchObject({ code: 'WRONG_LOCK_REGION' });
+    const release = hold(world, 'r1', 'a/lock');
+    expect(assign(world, 'r1', ['a/', 'r2'])).toMatchObject({
+      code: 'PREFIX_LEASED',
+      detail: expect.stringContaining('a/lock'),
+    });
+    release();
+    expect(assign(world, 'r1', ['a/', 'r2'])).toEqual(done);
+    expect(acceptingLater(world, 'a/k')).toEqual(['r2']);
+    expect(assign(world, 'r1', ['a/', 'r2'])).toEqual(done);
+  });
+
+  it('ignores leases under a longer rule', () => {
+    const world = withRule(['', 'r1'], 2);
+    assign(world, 'r1', ['a/', 'r1']);
+    hold(world, 'r1', 'a/lock');
+    expect(assign(world, 'r1', ['', 'r2'])).toEqual(done);
+    expect([acceptingLater(world, 'k'), accepting(world, 'a/k')]).toEqual([['r2'], ['r1']]);
+  });
+
+  it('finds a lease among more leased keys than one command reads', () => {
+    const world = withRule(['z/', 'r1'], 1);
+    world.ask('r1', { kind: 'leaseGrant', lease: 'etcd.0', ttlMs: 600_000, key: '' });
+    const put = (at: number): ProgramStep => ({ kind: 'put', key: `a/${at}`, value, lease: 'etcd.0' });
+    for (let from = 0; from <= leaseScanMax; from += 1_000)
+      world.ask('r1', program(...Array.from({ length: 1_000 }, (_, at) => put(from + at))));
+    const release = hold(world, 'r1', 'z/lock');
+    expect(assign(world, 'r1', ['z/', 'any'])).toMatchObject({ code: 'PREFIX_LEASED' });
+    release();
+    expect(assign(world, 'r1', ['z/', 'any'])).toEqual(done);
+  });
+
+  it('from any waits for the leases of every region', () => {
+    const world = withRule(['', 'any'], 2);
+    only(world);
+    const release = hold(world, 'r2', 'lock');
+    expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
+    world.heal();
+    world.run(2_000);
+    expect(rules(world, 'r1')).toMatchObject([{ acceptedIn: ['r1', 'r2'], pending: expect.stringContaining('r2') }]);
+    release();
+    world.run(1_000);
+    expect(rules(world, 'r1')).toMatchObject([{ acceptedIn: ['r1'], pending: null }]);
+    expect(accepting(world, 'k')).toEqual(['r1']);
+  });
+
+  it('that arrives by state exchange takes effect only when the earlier writes have arrived too', () => {
+    const world = withRule(['', 'r1'], 2, { limits: { regionLogBytesMax: 400 } });
+    only(world);
+    for (let at = 0; at < 6; at++) world.ask('r1', set(`z${at}`, 'x'.repeat(400_000)));
+    assign(world, 'r1', ['', 'r2']);
+    world.run(2_000);
+    let pages = 0;
+    world.passes = (_, to, { kind }) => to !== 'r2' || kind !== 'values' || pages++ === 0;
+    world.heal();
+    world.until(() => rules(world, 'r2')[0]?.region === 'r2');
+    // An operator's command makes the region take a step, which its leader would otherwise postpone.
+    assign(world, 'r2', ['other/', 'r2']);
+    expect(acceptingLater(world, 'z5')).toEqual([]);
+    healed(world);
+    expect(accepting(world, 'z5')).toEqual(['r2']);
+  });
+
+  it('can remove it, so that the shorter rule applies again', () => {
+    const world = withRule(['', 'r1'], 2);
+    assign(world, 'r2', ['a/', 'r2']);
+    expect(acceptingLater(world, 'a/k')).toEqual(['r2']);
+    expect(assign(world, 'r1', ['a/', null])).toMatchObject({ code: 'WRONG_LOCK_REGION' });
+    expect(assign(world, 'r2', ['a/', null])).toEqual(done);
+    expect(acceptingLater(world, 'a/k')).toEqual(['r1']);
+    assign(world, 'r1', ['', null]);
+    expect(acceptingLater(world, 'a/k')).toEqual([]);
+    expect(rules(world, 'r2')).toEqual([]);
+  });
+});
+
+describe('a lost region', () => {
+  it('keeps its prefixes until it is evicted and an operator reassigns them, and then to one region only', () => {
+    const world = withRule(['', 'r1']);
+    world.stopRegion('r1');
+    expect(assign(world, 'r2', ['', 'r2'])).toMatchObject({ code: 'WRONG_LOCK_REGION' });
+    for (const by of ['r2', 'r3']) evict(world, by, 'r1');
+    expect(acceptingLater(world, 'k', 1_000)).toEqual([]);
+    expect(rules(world, 'r2')[0]?.pending).toContain('r1 is evicted');
+    for (const by of ['r2', 'r3']) expect(assign(world, by, ['', by])).toEqual(done);
+    expect(acceptingLater(world, 'k')).toHaveLength(1);
+  });
+
+  it('that was evicted while it was running yields when it returns, although it has leases', () => {
+    const world = withRule(['', 'r1'], 2);
+    only(world);
+    hold(world, 'r1', 'lock');
+    evict(world, 'r2', 'r1');
+    assign(world, 'r2', ['', 'r2']);
+    expect(accepting(world, 'k')).toEqual(['r1', 'r2']);
+    healed(world);
+    expect(accepting(world, 'k')).toEqual(['r2']);
+  });
+
+  it('that is rebuilt takes its prefixes again once all regions know of it', () => {
+    const world = withRule(['', 'r1']);
+    only(world, 'r1r2', 'r2r3');
+    world.stopRegion('r3');
+    world.world('r1').wipe('n1');
+    world.startRegion('r1');
+    expect(acceptingLater(world, 'k', 5_000)).toEqual([]);
+    world.startRegion('r3');
+    world.heal();
+    expect(acceptingLater(world, 'k', 5_000)).toEqual(['r1']);
+  });
+
+  it('that is restored does not use a prefix that it has handed over since the backup', () => {
+    const world = withRule(['', 'r1'], 2);
+    const r1 = world.world('r1');
+    const backup = r1.backup('n1');
+    assign(world, 'r1', ['', 'r2']);
+    world.run(1_500);
+    only(world);
+    r1.crash('n1');
+    r1.restore('n1', backup);
+    r1.start('n1', { restoredAs: 77 });
+    world.run(1_000);
+    expect(acceptingLater(world, 'k')).toEqual(['r2']);
+    world.heal();
+    expect(acceptingLater(world, 'k', 5_000)).toEqual(['r2']);
+  });
+});
+
+it('a front end blocks splits in every region, and keeps the history of its own, until it is turned off', () => {
+  const world = cluster(2);
+  const restart = (hasFrontEnd: boolean): void => {
+    world.stopRegion('r1');
+    world.world('r1').start('n1', { hasFrontEnd });
+    world.run(3_000);
+  };
+  restart(true);
+  const refusal = {
+    code: 'BAD_REQUEST',
+    detail: expect.stringContaining('node n1 of r1 serves the etcd or Consul API'),
+  };
+  for (const region of world.regions)
+    expect(world.ask(region, { kind: 'splitPartitions', count: 2 })).toMatchObject(refusal);
+  expect(world.ask('r1', { kind: 'setHistory', enabled: false })).toMatchObject(refusal);
+  expect(world.ask('r2', { kind: 'setHistory', enabled: false })).toMatchObject({ kind: 'historyStatus' });
+  restart(false);
+  expect(world.ask('r2', { kind: 'splitPartitions', count: 2 })).toEqual(done);
+});
