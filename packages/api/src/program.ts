@@ -10,7 +10,7 @@ export const programLimits = {
   /** The keys and values in the request. */
   requestBytesMax: 4_194_304,
   /** The keys that all reads, conditions and deletes visit together. */
-  scannedKeysMax: 100_000,
+  scannedKeysMax: 50_000,
   deletedKeysMax: 10_000,
   deletedKeyBytesMax: 1_048_576,
   /** The keys and values in the response of a program that only reads. */

@@ -1,7 +1,7 @@
 import { partitionId, type PartitionId } from '@skerry/base';
 import type { After, ClientRequest } from '@skerry/api';
 import { ownReceipt, ownTicket } from '../state/names.ts';
-import { singleKeysOf } from '../state/program/cost.ts';
+import { singleKeysOf } from '../state/program/shape.ts';
 import { overlaps } from '../state/slice.ts';
 import type { Turn } from '../turn/turn.ts';
 import { keysOf } from '../writes/to-command.ts';

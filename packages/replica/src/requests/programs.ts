@@ -6,7 +6,7 @@ import { whenLinearized } from '../reads/lists.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import { readProgram, severalPartitions, withoutHistory } from '../state/commands/program.ts';
 import { flagsFeature } from '../state/features.ts';
-import { scans } from '../state/program/cost.ts';
+import { lonePutKeyOf, scans } from '../state/program/shape.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
@@ -104,5 +104,5 @@ export class Programs {
 }
 
 function setsFlags(steps: readonly ProgramStep[]): boolean {
-  return allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
+  return lonePutKeyOf(steps) === null && allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
 }

@@ -1,7 +1,7 @@
 import type { ProgramStep, TxnOperation } from '@skerry/api';
 import { ByteReader } from '@skerry/base';
 import { decodeCommand, decodePromote, promotesRegister, type Command } from './command.ts';
-import { scans, singleKeysOf } from './program/cost.ts';
+import { lonePutKeyOf, scans, singleKeysOf } from './program/shape.ts';
 import type { KeyRecords } from './values/key-records.ts';
 import { decodeRegionEntry } from './regions/region-entry.ts';
 
@@ -52,14 +52,7 @@ export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undef
 
 /** The cost of a scan is not known in advance, so an entry has at most one program that scans. */
 function programCost(steps: readonly ProgramStep[], records: KeyRecords): number {
-  const [first] = steps;
-  if (
-    steps.length === 1 &&
-    first?.kind === 'put' &&
-    (first.report ?? first.onlyIf) === undefined &&
-    first.value !== null
-  )
-    return 0;
+  if (lonePutKeyOf(steps) !== null) return 0;
   return scans(steps) ? decodedBytesMax : deletesToDecode([...new Set(singleKeysOf(steps))], records);
 }
 

@@ -1,4 +1,4 @@
-import { programLimits, type ProgramStep } from '@skerry/api';
+import { programLimits, type ProgramStep, type StepFailure, type StepResult } from '@skerry/api';
 import { commandId, type CommandId } from '../command-id.ts';
 import { noteFeature, revisionsFeature } from '../features.ts';
 import { refusalOfGuardedWrite } from '../lock-regions/guard.ts';
@@ -56,6 +56,8 @@ function unavailable({ header }: Machine): Rejection | null {
   return header.history.isEnabled ? null : withoutHistory;
 }
 
+const noFailures: readonly StepFailure[] = [];
+
 function run(machine: Machine, steps: readonly ProgramStep[], resultBytesMax: number): ProgramResult | Rejection {
   const evaluation = new Evaluation(machine, new Budget(resultBytesMax));
   try {
@@ -69,5 +71,6 @@ function run(machine: Machine, steps: readonly ProgramStep[], resultBytesMax: nu
   if (failures.length > 0) return { kind: 'program', revision: history.revision, term, results: [], failures };
   const { revision } = overlay;
   overlay.commit();
-  return { kind: 'program', revision, term, results: results.filter((one) => one.kind !== 'native'), failures };
+  // A program has no native steps.
+  return { kind: 'program', revision, term, results: results as StepResult[], failures: noFailures };
 }

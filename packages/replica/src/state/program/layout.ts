@@ -25,6 +25,7 @@ import {
   type Field,
   type Fields,
 } from '../record.ts';
+import { isPlainPut } from './shape.ts';
 
 /** A property that is either true or absent. */
 const flag: Field<true | undefined> = {
@@ -73,15 +74,11 @@ const plainPutTag = 6;
 
 export const stepsLayout: Field<readonly ProgramStep[]> = list<ProgramStep>({
   write(w, step) {
-    if (step.kind === 'put' && step.value !== null && isPlain(step)) w.u8(plainPutTag).text(step.key).bytes(step.value);
+    if (isPlainPut(step)) w.u8(plainPutTag).text(step.key).bytes(step.value);
     else anyStep.write(w, step);
   },
   read: (r) => (r.skipU8(plainPutTag) ? { kind: 'put', key: r.text(), value: r.bytes() } : anyStep.read(r)),
 });
-
-function isPlain({ lease, keepLease, flags, onlyIf, report }: Extract<ProgramStep, { kind: 'put' }>): boolean {
-  return (lease ?? keepLease ?? flags ?? onlyIf ?? report) === undefined;
-}
 
 const anyStep: Field<ProgramStep> = union<ProgramStep>('step', {
   read: [0, { read }],
