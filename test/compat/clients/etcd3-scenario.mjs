@@ -32,3 +32,5 @@ assert.equal(await other.lock('nightly').do(() => 'held'), 'held');
 
 etcd.close();
 other.close();
+// If a renewal is acknowledged after its lease was released, etcd3 restarts a timer that keeps the process alive for one TTL.
+process.exit(0);

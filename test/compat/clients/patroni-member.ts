@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pause } from '../../faults/lib/until.ts';
+import { Line } from '../../lib/line.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { programPath, signalIfAlive, type Program } from '../lib/programs.ts';
 import type { Sandbox } from '../lib/scenario.ts';
@@ -23,28 +24,45 @@ export interface MemberOptions {
   readonly endpoints: readonly string[];
 }
 
+/** A local port, and the line through which other members reach it. */
+interface Listener {
+  readonly port: number;
+  readonly line: Line;
+}
+
+async function listener(sandbox: Sandbox): Promise<Listener> {
+  const [port = 0] = await freePorts(1);
+  const line = await Line.to(`tcp://127.0.0.1:${port}`);
+  sandbox.defer(() => line.close());
+  return { port, line };
+}
+
+function addressesOf({ port, line }: Listener): object {
+  return { listen: `127.0.0.1:${port}`, connect_address: `127.0.0.1:${line.port}` };
+}
+
 /** Patroni and the PostgreSQL server that it manages, as a member of the cluster `pg`. */
 export class PatroniMember {
   readonly name: string;
   readonly #sandbox: Sandbox;
   readonly #directory: string;
-  readonly #apiPort: number;
-  readonly #sqlPort: number;
+  readonly #api: Listener;
+  readonly #sql: Listener;
   #patroni: Program;
 
-  private constructor(sandbox: Sandbox, options: MemberOptions, [apiPort = 0, sqlPort = 0]: readonly number[]) {
+  private constructor(sandbox: Sandbox, options: MemberOptions, { api, sql }: { api: Listener; sql: Listener }) {
     this.name = options.name;
     this.#sandbox = sandbox;
     this.#directory = join(sandbox.directory, options.name);
-    this.#apiPort = apiPort;
-    this.#sqlPort = sqlPort;
+    this.#api = api;
+    this.#sql = sql;
     mkdirSync(this.#directory);
     writeFileSync(join(this.#directory, 'patroni.yml'), JSON.stringify(this.#configuration(options)));
     this.#patroni = this.#spawn();
   }
 
   static async start(sandbox: Sandbox, options: MemberOptions): Promise<PatroniMember> {
-    return new PatroniMember(sandbox, options, await freePorts(2));
+    return new PatroniMember(sandbox, options, { api: await listener(sandbox), sql: await listener(sandbox) });
   }
 
   /** Patroni's log since its last start. */
@@ -64,8 +82,12 @@ export class PatroniMember {
   async becomesPrimary(): Promise<void> {
     await this.until(
       'to become the primary',
-      async () => (await bodyOf(`http://127.0.0.1:${this.#apiPort}/primary`)) !== null && this.isWritable(),
+      async () => (await bodyOf(`http://127.0.0.1:${this.#api.port}/primary`)) !== null && this.isWritable(),
     );
+  }
+
+  async becomesReplica(): Promise<void> {
+    await this.until('to become a replica', () => this.log.includes('following a leader'));
   }
 
   /** Waits until the table exists here. */
@@ -87,6 +109,20 @@ export class PatroniMember {
   async stop(): Promise<void> {
     this.#patroni.signal('SIGTERM');
     await this.#patroni.ended;
+  }
+
+  /** Stops or continues Patroni's process. PostgreSQL keeps running. */
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#patroni.signal(signal);
+  }
+
+  /** Other members cannot reach Patroni's API or PostgreSQL until {@link heal}. */
+  cut(): void {
+    for (const { line } of [this.#api, this.#sql]) line.cut();
+  }
+
+  heal(): void {
+    for (const { line } of [this.#api, this.#sql]) line.heal();
   }
 
   restart(): void {
@@ -112,27 +148,24 @@ export class PatroniMember {
 
   /** Resolves to null if the statement fails. */
   async #query(sql: string): Promise<string | null> {
-    const connection = `host=127.0.0.1 port=${this.#sqlPort} user=postgres`;
+    const connection = `host=127.0.0.1 port=${this.#sql.port} user=postgres`;
     const { code, stdout } = await this.#sandbox.start([join(postgresDirectory, 'psql'), '-XAt', '-c', sql, connection])
       .ended;
     return code === 0 ? stdout : null;
   }
 
   #configuration({ name, protocol, endpoints }: MemberOptions): object {
-    const api = `127.0.0.1:${this.#apiPort}`;
-    const sql = `127.0.0.1:${this.#sqlPort}`;
     return {
       name,
       scope: 'pg',
       ...(protocol === 'etcd' ? { etcd3: { hosts: endpoints } } : { consul: { host: endpoints[0] } }),
-      restapi: { listen: api, connect_address: api },
+      restapi: addressesOf(this.#api),
       bootstrap: {
         dcs: { ttl: leaderTtlSeconds, loop_wait: 2, retry_timeout: 5 },
         initdb: ['no-sync', { auth: 'trust' }],
       },
       postgresql: {
-        listen: sql,
-        connect_address: sql,
+        ...addressesOf(this.#sql),
         bin_dir: postgresDirectory,
         data_dir: join(this.#directory, 'data'),
         authentication: { superuser: { username: 'postgres' }, replication: { username: 'replicator' } },

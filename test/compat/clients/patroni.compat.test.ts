@@ -1,8 +1,12 @@
 import { expect } from 'vitest';
-import { compatTest, onBothServers } from '../lib/scenario.ts';
+import { compatTest, onBothServers, type Sandbox } from '../lib/scenario.ts';
+import type { Protocol } from '../lib/servers.ts';
 import { leaderTtlSeconds, PatroniMember } from './patroni-member.ts';
 
 const client = { client: 'Patroni', needs: ['patroni', 'postgres'] };
+
+/** Patroni logs one of these when it has tried to take the leader key and was refused. */
+const refusedLock = /failing to obtain lock|Error communicating with DCS/g;
 
 for (const protocol of ['etcd', 'consul'] as const) {
   const failover = { ...client, scenario: `fails over when the primary crashes (${protocol} API)` };
@@ -11,6 +15,7 @@ for (const protocol of ['etcd', 'consul'] as const) {
     await first.becomesPrimary();
     const second = await PatroniMember.start(sandbox, { name: 'second', protocol, endpoints: endpoints.toReversed() });
     await first.createTable('before_failover');
+    await second.becomesReplica();
     await second.hasTable('before_failover');
     expect(await second.isWritable()).toBe(false);
 
@@ -27,44 +32,77 @@ for (const protocol of ['etcd', 'consul'] as const) {
 
   const cut = { ...client, scenario: `has one primary while regions are cut apart (${protocol} API)` };
   compatTest(cut, 'skerry', async (sandbox) => {
-    const skerry = await sandbox.skerry({ sizes: [1, 1], protocols: [protocol] });
-    const prefix = protocol === 'etcd' ? '/service/pg/' : 'service/pg/';
-    await skerry.command(['lock-region', 'set', prefix, 'region-1']);
-    await skerry.command(['lock-region', 'set', `${prefix}members/`, 'any']);
-    await skerry.cluster.level();
-    const home = await PatroniMember.start(sandbox, {
-      name: 'home',
-      protocol,
-      endpoints: skerry.endpoints(protocol, 0),
-    });
-    await home.becomesPrimary();
-    const remote = await PatroniMember.start(sandbox, {
-      name: 'remote',
-      protocol,
-      endpoints: skerry.endpoints(protocol, 1),
-    });
-    await home.createTable('before_cut');
-    await remote.hasTable('before_cut');
-
-    // A cut alone proves little, because region 2 keeps seeing the leader key. So the key is released before the cut,
-    // and both members then compete for it, each in its own region.
-    await home.stop();
-    await skerry.cluster.level();
-    await skerry.cluster.cut(skerry.region(0), skerry.region(1));
-    home.restart();
-    await home.becomesPrimary();
+    const { home, remote, heal, moveLockRegion } = await competeAcrossCut(sandbox, protocol, 'region-1');
     await home.createTable('during_cut');
-    const refusals = (): number =>
-      remote.log.match(/failing to obtain lock|Error communicating with DCS/g)?.length ?? 0;
+    const refusals = (): number => remote.log.match(refusedLock)?.length ?? 0;
     const refusalsBefore = refusals();
     await remote.until('to try for the leader key twice more', async () => {
       expect(await remote.isWritable()).toBe(false);
       return refusals() >= refusalsBefore + 2;
     });
 
-    await skerry.cluster.heal();
+    await heal();
     await remote.hasTable('during_cut');
     expect(remote.log).not.toContain('promoted self');
     expect([await home.isWritable(), await remote.isWritable()]).toEqual([true, false]);
+
+    // Only an operator can move the primary to the other region.
+    await home.stop();
+    await moveLockRegion();
+    await remote.becomesPrimary();
   });
+}
+
+// This control shows that the lock region, and nothing else in the test above, prevents the second primary.
+compatTest(
+  { ...client, scenario: 'has two primaries under the lock region "any" (control)' },
+  'skerry',
+  async (sandbox) => {
+    const { home, remote } = await competeAcrossCut(sandbox, 'etcd', 'any');
+    await remote.becomesPrimary();
+    expect(await home.isWritable()).toBe(true);
+  },
+);
+
+interface CutCluster {
+  readonly home: PatroniMember;
+  readonly remote: PatroniMember;
+  readonly heal: () => Promise<void>;
+  readonly moveLockRegion: () => Promise<unknown>;
+}
+
+/**
+ * Starts a primary in region 1 and a replica in region 2, cuts the regions apart, and waits until region 1 has a primary again.
+ * The leader key is released just before the cut. Otherwise region 2 would keep seeing it, and its member would never compete.
+ */
+async function competeAcrossCut(sandbox: Sandbox, protocol: Protocol, lockRegion: string): Promise<CutCluster> {
+  const skerry = await sandbox.skerry({ sizes: [1, 1], protocols: [protocol] });
+  const prefix = protocol === 'etcd' ? '/service/pg/' : 'service/pg/';
+  await skerry.command(['lock-region', 'set', prefix, lockRegion]);
+  await skerry.command(['lock-region', 'set', `${prefix}members/`, 'any']);
+  const home = await PatroniMember.start(sandbox, { name: 'home', protocol, endpoints: skerry.endpoints(protocol, 0) });
+  await home.becomesPrimary();
+  await home.createTable('before_cut');
+  const remote = await PatroniMember.start(sandbox, {
+    name: 'remote',
+    protocol,
+    endpoints: skerry.endpoints(protocol, 1),
+  });
+  await remote.becomesReplica();
+  await remote.hasTable('before_cut');
+
+  remote.signal('SIGSTOP');
+  await home.stop();
+  await skerry.cluster.level();
+  await skerry.cluster.cut(skerry.region(0), skerry.region(1));
+  for (const member of [home, remote]) member.cut();
+  remote.signal('SIGCONT');
+  home.restart();
+  await home.becomesPrimary();
+
+  const heal = (): Promise<void> => {
+    for (const member of [home, remote]) member.heal();
+    return skerry.cluster.heal();
+  };
+  return { home, remote, heal, moveLockRegion: () => skerry.command(['lock-region', 'set', prefix, 'region-2']) };
 }

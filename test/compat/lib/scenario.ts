@@ -54,7 +54,11 @@ export class Sandbox {
   /** Starts a program in {@link directory}. */
   start(command: readonly string[], options: ProgramOptions = {}): Program {
     const program = new Program(command, { cwd: this.directory, ...options });
-    this.defer(() => program.kill());
+    this.defer(async () => {
+      const hasTimedOut = program.isRunning && this.#context.signal.aborted;
+      await program.kill();
+      if (hasTimedOut) throw new Error(`this program was still running when the test timed out\n${program.describe()}`);
+    });
     return program;
   }
 
