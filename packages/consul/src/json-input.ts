@@ -55,21 +55,24 @@ export class JsonInput {
     return this.#value instanceof JsonNumber ? Number(this.#value.text) : null;
   }
 
-  /** The fields with these names. `path` is the part of their Go name that precedes their own. */
-  fields<Name extends string>(
-    names: readonly Name[],
+  /** Reads an object's fields in the order of the body, which decides the error. `path` precedes a field's name in Go. */
+  fields<Fields extends Record<string, unknown>>(
+    readers: { readonly [Name in keyof Fields]: (field: JsonInput) => Fields[Name] },
     { goType, path, strict }: { readonly goType: string; readonly path: string; readonly strict: boolean },
-  ): Record<Name, JsonInput> {
+  ): Fields {
     if (!this.isNull && this.#kind() !== 'object') throw this.#mismatch(goType);
-    const given = new Map<Name, unknown>();
+    const names = Object.keys(readers) as (keyof Fields & string)[];
+    const fields = {} as Fields;
+    const read = (name: keyof Fields & string, value: unknown): void => {
+      fields[name] = readers[name](new JsonInput(value, this.#context, `struct field ${path}.${name}`));
+    };
     for (const [key, value] of Object.entries(this.#value ?? {})) {
       const name = names.find((known) => known.toLowerCase() === key.toLowerCase());
-      if (name !== undefined) given.set(name, value);
+      if (name !== undefined) read(name, value);
       else if (strict) throw this.error(`json: unknown field ${JSON.stringify(key)}`);
     }
-    const field = (name: Name): JsonInput =>
-      new JsonInput(given.get(name), this.#context, `struct field ${path}.${name}`);
-    return Object.fromEntries(names.map((name) => [name, field(name)])) as Record<Name, JsonInput>;
+    for (const name of names) if (!Object.hasOwn(fields, name)) read(name, undefined);
+    return fields;
   }
 
   items(goType: string): JsonInput[] {

@@ -31,16 +31,23 @@ const ttlNsMax = 24n * 3_600n * nsPerSecond;
 export function parseSession(body: Uint8Array): SessionRequest {
   const input = JsonInput.parse(body.length === 0 ? Buffer.from('{}') : body, 'Request decode failed');
   const { Name, Node, Behavior, TTL, LockDelay, Checks, NodeChecks, ServiceChecks } = input.fields(
-    ['Name', 'Node', 'Behavior', 'TTL', 'LockDelay', 'Checks', 'NodeChecks', 'ServiceChecks'],
+    {
+      Name: (field) => field.string(),
+      Node: (field) => (field.isNull ? null : field.string()),
+      Behavior: (field) => field.string('structs.SessionBehavior'),
+      TTL: (field) => field.string(),
+      // Consul parses the delay after all other fields.
+      LockDelay: (field) => field,
+      Checks: checksOf,
+      NodeChecks: (field) => (field.isMissing ? [defaultCheck] : checksOf(field)),
+      ServiceChecks: (field) => field.items('[]structs.ServiceCheck'),
+    },
     { goType: 'structs.Session', path: '', strict: false },
   );
-  const fields = { name: Name.string(), behavior: Behavior.string('structs.SessionBehavior'), ttl: TTL.string() };
   const lockDelayNs = lockDelayOf(LockDelay);
-  const [checks, nodeChecks] = [checksOf(Checks), NodeChecks.isMissing ? [defaultCheck] : checksOf(NodeChecks)];
-  const isDefault = [...(checks ?? []), ...(nodeChecks ?? [])].every((check) => check === defaultCheck);
-  if (!isDefault || ServiceChecks.items('[]structs.ServiceCheck').length > 0)
+  if (ServiceChecks.length > 0 || [...(Checks ?? []), ...(NodeChecks ?? [])].some((check) => check !== defaultCheck))
     throw unsupported('health checks on a session; give the session a TTL instead');
-  return { ...fields, node: Node.isNull ? null : Node.string(), lockDelayNs, checks: checks ?? nodeChecks };
+  return { name: Name, node: Node, behavior: Behavior, ttl: TTL, lockDelayNs, checks: Checks ?? NodeChecks };
 }
 
 /** Validates a request in Consul's order. `nodes` are the members of the region, the receiving node first. */

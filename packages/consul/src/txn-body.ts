@@ -10,28 +10,33 @@ export function parseTransaction(body: Uint8Array): KvOperation[] {
   if (items.length > operationsMax)
     throw new ConsulError(413, `Transaction contains too many operations (${items.length} > ${operationsMax})`);
   return items.flatMap((item) => {
-    const { KV, ...catalog } = item.fields(['KV', 'Node', 'Service', 'Check'], {
-      goType: 'api.TxnOp',
-      path: 'TxnOp',
-      strict: true,
-    });
-    if (Object.values(catalog).some(({ isNull }) => !isNull)) throw unsupported('catalog operations in a transaction');
-    return KV.isNull ? [] : [operationOf(KV)];
+    const readers = { KV: operationOf, Node: refuseCatalog, Service: refuseCatalog, Check: refuseCatalog };
+    return item.fields(readers, { goType: 'api.TxnOp', path: 'TxnOp', strict: true }).KV ?? [];
   });
 }
 
-function operationOf(input: JsonInput): KvOperation {
-  const { Verb, Key, Value, Flags, Index, Session, Namespace, Partition } = input.fields(
-    ['Verb', 'Key', 'Value', 'Flags', 'Index', 'Session', 'Namespace', 'Partition'],
+function operationOf(input: JsonInput): KvOperation | null {
+  if (input.isNull) return null;
+  const { Verb, Key, Value, Flags, Index, Session } = input.fields(
+    {
+      Verb: (field) => field.string('api.KVOp'),
+      Key: (field) => field.string(),
+      Value: (field) => field.bytes(),
+      Flags: (field) => field.uint64(),
+      Index: (field) => field.uint64(),
+      Session: (field) => field.string(),
+      Namespace: refuseScope,
+      Partition: refuseScope,
+    },
     { goType: 'api.KVTxnOp', path: 'KVTxnOp.KV', strict: true },
   );
-  if (Namespace.string() + Partition.string() !== '') throw unsupported('namespaces or admin partitions');
-  return {
-    verb: Verb.string('api.KVOp'),
-    key: Key.string(),
-    value: Value.bytes(),
-    flags: Flags.uint64(),
-    index: Index.uint64(),
-    session: Session.string(),
-  };
+  return { verb: Verb, key: Key, value: Value, flags: Flags, index: Index, session: Session };
+}
+
+function refuseCatalog(field: JsonInput): void {
+  if (!field.isNull) throw unsupported('catalog operations in a transaction');
+}
+
+function refuseScope(field: JsonInput): void {
+  if (field.string() !== '') throw unsupported('namespaces or admin partitions');
 }
