@@ -134,6 +134,9 @@ describe('history', { timeout: 120_000 }, () => {
       await cluster.cut(cluster.region(0), cluster.region(2));
       await near.set('k', 'second', { message: 'through 0.2' });
       await near.purge('k');
+      // The old region could not decode flags, and would stop at that log entry.
+      const flagged = near.txn({ then: [{ set: 'k', value: 'flagged', flags: '1' }] });
+      await expect(flagged).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
       await near.set('k', 'third');
       await Promise.all([arrived(old, 'third'), arrived(far, 'third')]);
       expect((await far.history('k')).entries).toMatchObject([
