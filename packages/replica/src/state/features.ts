@@ -31,7 +31,10 @@ export const features: readonly string[] = [
   'lockRegions',
 ];
 
-/** A partition that uses it has, or has had, a history (see `history/`), and commands can carry an author and a message. */
+/**
+ * A partition that uses it has, or has had, a history (see `history/`), keyless leases or flags. Commands can carry an author and a
+ * message.
+ */
 export const revisionsFeature = 'revisions';
 
 /** Registers can have flags, in every region. */
@@ -102,7 +105,11 @@ export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: 
   for (const part of parts) {
     if (part.type !== 'register') {
       if (features.includes(part.type)) noteFeature(part.type, header);
-    } else if (part.flags !== undefined) noteFeature(flagsFeature, header);
+    } else if (part.flags !== undefined) {
+      noteFeature(flagsFeature, header);
+      // This changes the header's format, so 0.2 refuses the directory at its start instead of failing on the register later.
+      noteFeature(revisionsFeature, header);
+    }
   }
 }
 

@@ -2,7 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { rollback, type Operation, type RollbackRequest } from '@skerry/api';
 import { registerFlags } from '@skerry/crdt';
-import { features, featuresOfEveryNode } from '../../state/features.ts';
+import { features, featuresOfEveryNode, revisionsFeature } from '../../state/features.ts';
 import { evict } from '../../testing/evictions.ts';
 import { answerOf, changesOf, withHistory, type Ask } from '../../testing/history.ts';
 import { keyNames, program, stateAt } from '../../testing/leases.ts';
@@ -49,6 +49,18 @@ describe('flags in one region', () => {
     const { ask } = withHistory({ partitionCount: 4 });
     ask(setFlags(keyNames(8), 5n));
     expect(listed(ask)).toEqual(keyNames(8).map(() => '5'));
+  });
+
+  it('mark the state as unreadable for 0.2, also without history', () => {
+    const { world, ask } = withHistory({ history: false });
+    world.run(500);
+    expect(stateAt(world).header.features).not.toContain(revisionsFeature);
+    ask(setFlags('k'));
+    expect(stateAt(world).header.features).toContain(revisionsFeature);
+    world.run(500);
+    world.crash('n1');
+    world.start('n1');
+    expect(flagsAt(world)).toBe(most);
   });
 
   it('reach a node by snapshot', () => {
