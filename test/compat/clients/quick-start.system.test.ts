@@ -3,11 +3,10 @@ import { DevProcess } from '../../integration/cli/dev-process.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';
-
-const row = { client: 'etcdctl and Consul CLI', version: '', needs: ['etcdctl', 'consul'] };
+import { bothCommands } from './both-commands.ts';
 
 compatTest(
-  { ...row, scenario: 'share keys, but not locks, across the regions of skerry dev' },
+  { ...bothCommands, scenario: 'share keys, but not locks, across the regions of skerry dev' },
   'skerry',
   async (sandbox) => {
     const basePort = await freeBasePort();
