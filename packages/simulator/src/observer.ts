@@ -180,14 +180,16 @@ export class Observer {
     const logs = [...this.#ownLogs];
     this.#leaders = new LeaderChecker();
     this.#logs = new LogChecker();
-    this.#states = new StateChecker({ explains: this.#explains });
     this.#clamps = new ClampChecker({ promises: false });
     this.#hashes.clear();
     for (const [machine, records] of disks) {
       this.#regionLogs.putBack(folderOf(machine), logs);
       for (const { key, value } of records) if (key.startsWith('l/')) this.#entry(machine, key, value);
+      // A backup taken between two saves has chunks of history that are ahead of its header, so it equals no other state.
+      this.#states = new StateChecker({ explains: this.#explains });
       this.durable(machine, records);
     }
+    this.#states = new StateChecker({ explains: this.#explains });
   }
 
   /** One node goes on alone, and says so in its state and log without an entry: all others are gone, and nobody can differ. */

@@ -17,7 +17,7 @@ testSeeds({
   '--lasting': [1, 2],
   '--voters': [1, 2, 68],
   '--history': [1, 2],
-  '--front-ends': [1, 2],
+  '--front-ends': [1, 1_021_156_981],
   '--history --splits': [250_372_311, 407_714_214],
 });
 
