@@ -7,7 +7,9 @@ import {
   type Answer,
   type IntervalResult,
   type KeyInterval,
+  type KeyState,
   type RangeAnswer,
+  type RangeEntry,
   type RangeOperation,
   type RangeSummary,
 } from '@skerry/api';
@@ -135,6 +137,13 @@ function answerOf(
   const stalenessMs = isLocal ? partition.staleness.ms : undefined;
   if (stalenessMs !== undefined) summary.stalenessMs = stalenessMs;
   if (lastChange !== undefined) summary.lastChange = lastChange;
-  const shown = entries.map((entry) => ({ ...entry, version: null, purged: false }));
-  return { kind: 'range', entries: shown, next: null, timeout: false, summary };
+  return { kind: 'range', entries: entries.map(toRangeEntry), next: null, timeout: false, summary };
+}
+
+/** Extends the state in place: a copy by spreading would take as long as the rest of the read. */
+function toRangeEntry(state: KeyState): RangeEntry {
+  const entry = state as KeyState & { version: null; purged: boolean };
+  entry.version = null;
+  entry.purged = false;
+  return entry;
 }

@@ -157,7 +157,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
         : shown(version);
     // As in etcd, the state before the compacted revision is gone.
     const hasPrevious = this.operation.previous === true && previous?.value != null && revision > compactedRevision;
-    return hasPrevious ? { ...event, previous: shown(previous) } : event;
+    return hasPrevious ? Object.assign(event, { previous: shown(previous) }) : event;
   }
 
   #page(events: readonly ChangeEvent[]): ChangesAnswer {
