@@ -154,6 +154,9 @@ describe('a watch of changes', () => {
     }
     const replayed = home.call('n1', changes({ ...allKeys, fromRevision: 1 }));
     world.run(100);
+    expect((home.replica('n1').metrics()['region_exchanged_values_total'] ?? 0) > 0).toBe(
+      'regionLogBytesMax' in limits,
+    );
     const copy = new Map(eventsOf(live).map((event) => [event.key, event]));
     const kept = [...copy.values()].filter(({ deleted }) => deleted !== true).sort((a, b) => compareText(a.key, b.key));
     expect(world.ask('r1', select(allKeys))).toMatchObject({ entries: kept });
