@@ -95,7 +95,6 @@ describe('a watch of changes', () => {
     write('a', '3');
     write('a', '4');
     world.run(100);
-    // The idle watch has sent nothing since revision 2, but it has missed nothing either.
     world.settle(world.call(leader, compact(4)));
     world.isolate(node);
     const later = Array.from({ length: 40 }, (_, i) => String(i + 5));
@@ -110,6 +109,15 @@ describe('a watch of changes', () => {
     expect(seenBy(busy)).toEqual(['3', '4', ...later].map((value) => `${value} a=${value}`));
     expect(seenBy(idle)).toEqual(['2 b=first', '45 b=last']);
     expect(busy.answer).not.toHaveProperty('behind');
+  });
+
+  it('outlasts a compaction of revisions in which it had no events', () => {
+    const { world, ask } = withRevisions();
+    const idle = world.call('n1', changes({ key: 'a' }));
+    // The purge makes every watch continue from the history.
+    for (const one of [set('b', '2'), set('b', '3'), compact(3), { kind: 'purge', key: 'b' } as const]) ask(one);
+    ask(set('a', '4'));
+    expect(seenBy(idle)).toEqual(['4 a=4']);
   });
 
   it('reports the end of a session as a revision that keeps the value, flags and lock index', () => {
