@@ -17,8 +17,8 @@ export interface Transcript {
 
 const neverCreated = '00000000-0000-0000-0000-000000000002';
 const uuids = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
-/** Indexes in JSON fields and in the text of a failed `check-index`. */
-const indexes = /(?<="(?:Create|Modify)Index":|current modify index |current modify index \d+ != )\d+/g;
+/** Indexes in JSON fields and in the text of a failed `check-index`. A longer number is a constant of the calls. */
+const indexes = /(?<="(?:Create|Modify)Index":|current modify index |current modify index \d+ != )\d{1,12}\b/g;
 const comparedHeaders = ['content-type', 'allow', 'location', 'x-consul-knownleader', 'x-consul-lastcontact'];
 
 /** Sends the calls one after another over one connection. */
