@@ -61,6 +61,10 @@ var cases = map[string]testCase{
 	"RunTestWatchError":                       transforming(suite.RunTestWatchError),
 	"RunWatchErrorIsBlockingFurtherEvents":    transforming(suite.RunWatchErrorIsBlockingFurtherEvents),
 
+	"RunTestListContinuation":           counting(suite.RunTestListContinuation),
+	"RunTestListContinuationWithFilter": counting(suite.RunTestListContinuationWithFilter),
+	"RunTestListPaginationRareObject":   counting(suite.RunTestListPaginationRareObject),
+
 	"RunTestCreate": with(func(ctx context.Context, t *testing.T, f *fixture) {
 		suite.RunTestCreate(ctx, t, f, f.checkStored)
 	}),
@@ -76,16 +80,6 @@ var cases = map[string]testCase{
 	"RunTestGetListNonRecursive": with(func(ctx context.Context, t *testing.T, f *fixture) {
 		suite.RunTestGetListNonRecursive(ctx, t, f.increaseRevision, f)
 	}),
-	"RunTestListContinuation": with(func(ctx context.Context, t *testing.T, f *fixture) {
-		suite.RunTestListContinuation(ctx, t, f, f.checkReads)
-	}),
-	"RunTestListContinuationWithFilter": with(func(ctx context.Context, t *testing.T, f *fixture) {
-		suite.RunTestListContinuationWithFilter(ctx, t, f, f.checkReads)
-	}),
-	// With this gate on, the compactor reads a key in the background, which would count as a page.
-	"RunTestListPaginationRareObject": with(func(ctx context.Context, t *testing.T, f *fixture) {
-		suite.RunTestListPaginationRareObject(ctx, t, f, f.checkReads)
-	}).gate(features.ListFromCacheSnapshot, false),
 	"RunTestListInconsistentContinuation": with(func(ctx context.Context, t *testing.T, f *fixture) {
 		suite.RunTestListInconsistentContinuation(ctx, t, f, f.compact)
 	}),
@@ -142,6 +136,14 @@ func plain(run func(context.Context, *testing.T, storage.Interface)) testCase {
 
 func transforming(run func(context.Context, *testing.T, suite.InterfaceWithPrefixTransformer)) testCase {
 	return with(func(ctx context.Context, t *testing.T, f *fixture) { run(ctx, t, f) })
+}
+
+// These tests count the store's reads. Two gates would add others: the compactor's read in the background, and the
+// attempt to use RangeStream, which Skerry refuses.
+func counting(run func(context.Context, *testing.T, storage.Interface, suite.CallsValidation)) testCase {
+	return with(func(ctx context.Context, t *testing.T, f *fixture) { run(ctx, t, f, f.checkReads) }).
+		gate(features.ListFromCacheSnapshot, false).
+		gate(features.EtcdRangeStream, false)
 }
 
 func (run testCase) gate(name featuregate.Feature, enabled bool) testCase {
