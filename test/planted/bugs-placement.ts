@@ -83,7 +83,7 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/half-copy.ts',
-        find: "new Set('HIJKPcrxzeytagvdw')",
+        find: "new Set('HIJKLMNPcrxzeytagvdw')",
         replace: "new Set('eytagvdw')",
       },
     ],

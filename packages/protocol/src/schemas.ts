@@ -18,6 +18,7 @@ import {
 import { programAnswerShape, programOperationShape } from './program-schemas.ts';
 import { isRead, isWrite } from './codec.ts';
 import { changeFields, errorCodes, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
+import { leaseAnswerSchemas, leaseOperationSchemas } from './lease-schemas.ts';
 import type { ClientMessage, ServerMessage } from './messages.ts';
 import type { Answer, ControlOperation, FieldKinds, Operation, ValueChange, ValueType, ValueView } from '@skerry/api';
 
@@ -119,8 +120,6 @@ const memberSpec = z.strictObject({
 const message = text.exactOptional();
 const historyQuery = { key, prefix: z.boolean(), limit: positive, consistent: z.boolean() };
 
-const session = z.strictObject({ behavior: z.enum(['release', 'delete']), lockDelayMs: uint, description: text });
-
 const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('get'), key, consistent: z.boolean(), r: positive.exactOptional() }),
   z.strictObject({
@@ -159,19 +158,7 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('watch'), key, prefix: z.boolean(), cursor: text.nullable() }),
   z.strictObject({ kind: z.literal('receipt'), receipt: text, wait: z.boolean() }),
   z.strictObject({ kind: z.literal('resolve'), ticket: text }),
-  z.strictObject({ kind: z.literal('leaseGrant'), lease, ttlMs: positive, key, session: session.exactOptional() }),
-  z.strictObject({
-    kind: z.literal('leases'),
-    name: text,
-    prefix: z.boolean(),
-    after: key,
-    limit: uint,
-    consistent: z.boolean(),
-    waitAbove: uint.exactOptional(),
-  }),
-  z.strictObject({ kind: z.literal('leaseKeepAlive'), lease, key }),
-  z.strictObject({ kind: z.literal('leaseRevoke'), lease, key }),
-  z.strictObject({ kind: z.literal('renewLeases'), leases: z.array(lease), key }),
+  ...leaseOperationSchemas({ text, key, lease }),
   z.strictObject({ kind: z.literal('conflicts'), prefix: key, limit: positive, before: text.exactOptional() }),
   z.strictObject({ kind: z.literal('status') }),
   z.strictObject({
@@ -317,13 +304,6 @@ const status = z.strictObject({
 const statusAnswer = z.strictObject({ kind: z.literal('status'), status });
 const ticket = text.exactOptional();
 const replicatedTo = z.array(region).exactOptional();
-const leaseInfo = z.strictObject({
-  lease: text,
-  ttlMs: uint,
-  remainingMs: uint,
-  session: session.extend({ createIndex: uint }).exactOptional(),
-  keys: z.array(text).exactOptional(),
-});
 
 const answer = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -358,23 +338,7 @@ const answer = z.discriminatedUnion('kind', [
     ticket,
     behind,
   }),
-  z.strictObject({ kind: z.literal('renewed'), ended: z.array(lease), timeout: z.boolean() }),
-  z.strictObject({
-    kind: z.literal('lease'),
-    timeout: z.boolean(),
-    outcome,
-    ttlMs: uint,
-    ticket,
-    revision: uint.exactOptional(),
-  }),
-  z.strictObject({
-    kind: z.literal('leases'),
-    entries: z.array(leaseInfo),
-    next: text.nullable(),
-    revision: uint,
-    sessionIndex: uint,
-    timeout: z.boolean(),
-  }),
+  ...leaseAnswerSchemas({ text, lease, outcome }),
   z.strictObject({
     kind: z.literal('receipt'),
     state: z.enum(['accepted', 'promoted', 'merged', 'superseded', 'rejected', 'unknown']),

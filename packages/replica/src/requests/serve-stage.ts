@@ -141,15 +141,10 @@ export class ServeStage {
         return regions.request(operation, timeoutMs, open.asking());
       case 'splitPartitions':
         return growth.request(operation.count, timeoutMs, open.asking());
-      case 'setHistory':
-        return switchHistory(
-          { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus },
-          operation.enabled,
-          {
-            timeoutMs,
-            asking: open.asking(),
-          },
-        );
+      case 'setHistory': {
+        const parts = { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus };
+        return switchHistory(parts, operation.enabled, { timeoutMs, asking: open.asking() });
+      }
       case 'transferLeadership':
       case 'changeMembers':
         return admin.request(operation, timeoutMs, open.asking());

@@ -54,16 +54,12 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
         refusalOfLease(operation.lease)
       );
     case 'leaseGrant':
-      return (
-        badRequest(grantProblem(operation)) ??
-        refusalOfLeaseKey(operation.key, limits) ??
-        refusalOfLease(operation.lease)
-      );
+      return badRequest(grantProblem(operation)) ?? refusalOfLeaseUse(operation, limits);
     case 'leases':
       return badRequest(leasesProblem(operation, limits));
     case 'leaseKeepAlive':
     case 'leaseRevoke':
-      return refusalOfLeaseKey(operation.key, limits) ?? refusalOfLease(operation.lease);
+      return refusalOfLeaseUse(operation, limits);
     case 'renewLeases':
       return refusalOfRenewals(operation, limits);
     case 'txn':
@@ -105,6 +101,10 @@ function refusalOfRenewals(
   return (
     refusalOfLeaseKey(operation.key, limits) ?? operation.leases.map(refusalOfLease).find((one) => one !== null) ?? null
   );
+}
+
+function refusalOfLeaseUse({ key, lease }: { key: string; lease: string }, limits: ReplicaLimits): Refusal | null {
+  return refusalOfLeaseKey(key, limits) ?? refusalOfLease(lease);
 }
 
 function refusalOfLeaseKey(key: string, limits: ReplicaLimits): Refusal | null {
