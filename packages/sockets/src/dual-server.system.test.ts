@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import { DualServer, type DualServerOptions } from './dual-server.ts';
+import { echo } from './testing/http2-echo.ts';
 
 let server: DualServer;
 
@@ -14,7 +15,8 @@ function start(options: Partial<DualServerOptions> = {}): Promise<number> {
     streamsMax: 10,
     handshakeMs: 600_000,
     onRequest: (request, response) => void request.pipe(response),
-    onSession: () => (stream) => void stream.pipe(stream),
+    onHttp2: () => echo,
+    onDefect: (error) => expect.unreachable(String(error)),
     ...options,
   });
   return server.listen({ host: '127.0.0.1', port: 0 });
@@ -31,9 +33,9 @@ async function open(port: number): Promise<Socket> {
 /** Once this has been served, the server has also read what other connections sent before. */
 async function echoOverHttp2(port: number, body: string): Promise<string> {
   const session = connectHttp2(`http://127.0.0.1:${port}`);
-  const echo = await text(session.request({ ':method': 'POST' }).end(body));
+  const echoed = await text(session.request({ ':method': 'POST' }).end(body));
   session.close();
-  return echo;
+  return echoed;
 }
 
 test('one port serves both protocols, even when the first byte arrives alone and could begin either', async () => {
@@ -59,19 +61,25 @@ test('a connection beyond the limit is closed', async () => {
   expect(await text(await open(port))).toBe('');
 });
 
-test('an HTTP/2 session closes when its client ends the connection without a GOAWAY', async () => {
-  const closings: Promise<unknown>[] = [];
-  const port = await start({
-    onSession: (session) => {
-      closings.push(once(session, 'close'));
-      return () => {};
-    },
-  });
-  const socket = await open(port);
-  socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-  await once(socket, 'data');
-  socket.end();
-  expect(await Promise.all(closings)).toHaveLength(1);
+test('an HTTP/2 connection closes when its client ends it without a GOAWAY', async () => {
+  const socket = await open(await start());
+  socket.end('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n').resume();
+  await once(socket, 'close');
+  await server.close();
+});
+
+test("Node's client gets back concurrent bodies that exceed every window, with large headers and no header table", async () => {
+  const session = connectHttp2(`http://127.0.0.1:${await start()}`, { settings: { headerTableSize: 0 } });
+  const bodies = [0, 1, 70_000, 9_000_000].map((length) => 'abcdefg'.repeat(length).slice(0, length));
+  const every = String.fromCharCode(...Array.from({ length: 223 }, (_, index) => (index === 94 ? 65 : 33 + index)));
+  const headers = { ':method': 'POST', echo: every + 'e'.repeat(12_000) };
+  const streams = bodies.map((body) => session.request(headers).end(body));
+  const responses = Promise.all(streams.map((stream) => once(stream, 'response')));
+  expect((await Promise.all(streams.map(text))).map((body, index) => body === bodies[index])).not.toContain(false);
+  expect(await responses).toMatchObject(
+    bodies.map(() => [{ echo: headers.echo, again: headers.echo }, expect.anything(), expect.anything()]),
+  );
+  session.close();
 });
 
 test('close waits for an open stream, and then closes its connection', async () => {

@@ -1,18 +1,14 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { createServer, type IncomingHttpHeaders, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { Http2Connection } from './http2/connection.ts';
+import type { Http2Stream } from './http2/stream.ts';
 import { listen, makeServer, type ServerTls } from './listen.ts';
 
 /** The start of the HTTP/2 connection preface (RFC 9113, section 3.4). No HTTP/1.1 request begins like this. */
 const preface = Buffer.from('PRI ');
-/** Large enough that the connection's window never limits a client; each stream keeps its own window of 64 KiB. */
-const connectionWindowBytes = 16 * 1_024 * 1_024;
-const headerBytesMax = 16 * 1_024;
 /** TCP probes an idle connection after this long, so that the streams of a vanished client end. */
 const probeAfterMs = 30_000;
-
-export type StreamListener = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
 
 export interface DualServerOptions {
   readonly tls: ServerTls | null;
@@ -24,14 +20,16 @@ export interface DualServerOptions {
   /** Receives each HTTP/1.1 request. A request body may stream without a time limit. */
   readonly onRequest: (request: IncomingMessage, response: ServerResponse) => void;
   /** Receives each HTTP/2 connection, and returns the listener for its streams. It must bound the bytes that it queues. */
-  readonly onSession: (session: ServerHttp2Session) => StreamListener;
+  readonly onHttp2: (socket: Socket) => (stream: Http2Stream) => void;
+  /** Receives an exception of an HTTP/2 listener. Its connection then closes. */
+  readonly onDefect: (error: unknown) => void;
 }
 
 /** Serves HTTP/2 and HTTP/1.1 on one port. With TLS, ALPN selects the protocol; without it, the client's first bytes do. */
 export class DualServer {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  readonly #sessions = new Set<ServerHttp2Session>();
+  readonly #connections = new Set<Http2Connection>();
 
   constructor(options: DualServerOptions) {
     const { tls, handshakeMs } = options;
@@ -42,11 +40,10 @@ export class DualServer {
       keepAliveTimeout: 0,
     });
 
-    const serveHttp2 = this.#http2Listener(options);
     const event = tls === null ? 'connection' : 'secureConnection';
     const http1Listeners = server.listeners(event) as ((socket: Socket) => void)[];
     const serve = (socket: Socket, isHttp2: boolean): void => {
-      if (isHttp2) serveHttp2(socket);
+      if (isHttp2) this.#serveHttp2(socket, options);
       else for (const listener of http1Listeners) listener.call(server, socket);
     };
     server.removeAllListeners(event);
@@ -67,7 +64,7 @@ export class DualServer {
 
   /** Closes the port, and each connection once it is idle. Resolves when all are closed. */
   close(): Promise<void> {
-    for (const session of this.#sessions) session.close();
+    for (const connection of this.#connections) connection.close();
     return new Promise((resolve) => this.#server.close(() => resolve()));
   }
 
@@ -77,26 +74,10 @@ export class DualServer {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #http2Listener({ streamsMax, onSession }: DualServerOptions): (socket: Socket) => void {
-    // Node 20 ignores the last two options, and asks a client to reconnect after it cancels 1,000 streams in a burst.
-    const options = {
-      settings: { maxConcurrentStreams: streamsMax, maxHeaderListSize: headerBytesMax },
-      // In megabytes. Node's limit would reject new streams while one large response is in transit.
-      maxSessionMemory: 1_024,
-      streamResetBurst: 10 * streamsMax,
-      streamResetRate: streamsMax,
-    };
-    const http2 = createServer(options).on('session', (session) => {
-      this.#sessions.add(session);
-      session.once('close', () => this.#sessions.delete(session));
-      session.setLocalWindowSize(connectionWindowBytes);
-      session.on('stream', onSession(session));
-    });
-    return (socket) => {
-      // An HTTP/1.1 server leaves a socket open when the client ends its side, but an HTTP/2 session must close then.
-      socket.allowHalfOpen = false;
-      http2.emit('connection', socket);
-    };
+  #serveHttp2(socket: Socket, { streamsMax, onHttp2, onDefect }: DualServerOptions): void {
+    const connection = new Http2Connection(socket, { streamsMax, onStream: onHttp2(socket), onDefect });
+    this.#connections.add(connection);
+    socket.once('close', () => this.#connections.delete(connection));
   }
 }
 
@@ -113,8 +94,7 @@ function detectProtocol(socket: Socket, silentMsMax: number, serve: (socket: Soc
     clearTimeout(timer);
     socket.pause().off('data', onData).off('end', drop).unshift(head);
     serve(socket, isHttp2);
-    // An HTTP/2 session reads the buffered bytes itself.
-    if (!isHttp2) socket.resume();
+    socket.resume();
   };
   socket.on('error', drop).on('end', drop).on('data', onData);
 }

@@ -1,4 +1,5 @@
 import type { Answer, ErrorCode, FrontEndCall, FrontEndCaller, FrontEndReceiver } from '@skerry/api';
+import type { NumberTable } from '@skerry/base';
 import { errorOf, knownError, refusal, type EtcdError } from '../errors.ts';
 import type { Member } from '../member.ts';
 import type { Operation, Route, StreamCall, StreamHandler, UnaryCall } from '../services/service.ts';
@@ -19,6 +20,8 @@ const unreadFactorMax = 8;
 /** A unary response up to this size is always sent, so that a write reports its outcome. */
 const smallResponseBytes = 4_096;
 
+let lastId = 0;
+
 /** Splits the bytes of a call into requests. */
 export interface RequestReader {
   /** Bytes that `next` has not returned yet. */
@@ -32,7 +35,7 @@ export interface CallOptions {
   readonly route: Route;
   readonly connection: Connection;
   /** Holds the call until it is closed. */
-  readonly calls: Set<Call>;
+  readonly calls: NumberTable<Call>;
   readonly token: string | null;
   /** The client's deadline. */
   readonly timeoutMs: number;
@@ -53,8 +56,9 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   hasToken: boolean;
   /** The request of a unary call, once it has arrived. */
   request: unknown = null;
+  readonly #id = ++lastId;
   readonly #reader: RequestReader;
-  readonly #calls: Set<Call>;
+  readonly #calls: NumberTable<Call>;
   readonly #requiresLeader: boolean;
   #handler: StreamHandler<unknown> | null = null;
   /** The operation that a unary call waits for, what follows it, and the error that does not fail the call. */
@@ -87,7 +91,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   protected abstract encode(response: unknown): Buffer;
   /** Sends the response of a unary call. */
   protected abstract writeOnly(bytes: Buffer): void;
-  /** Sends a response of a stream, and calls `onWritten` when the operating system has taken it. */
+  /** Sends a response of a stream, and calls `onWritten` when it has gone to the socket. */
   protected abstract write(bytes: Buffer, onWritten: () => void): void;
   protected abstract writeEnd(error: EtcdError | null): void;
   protected abstract setPaused(isPaused: boolean): void;
@@ -101,7 +105,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   }
 
   start(): void {
-    this.#calls.add(this);
+    this.#calls.set(this.#id, this);
     if (this.#requiresLeader && this.member.raft().leader === null) this.end(knownError('noLeader'));
     else if (this.route.kind === 'stream') this.#handler = this.route.open(this);
   }
@@ -122,7 +126,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     if (this.#phase === 'closed') return;
     if (this.#phase === 'open') this.#release();
     this.#phase = 'closed';
-    this.#calls.delete(this);
+    this.#calls.delete(this.#id);
     this.#countUnread(-this.#unreadBytes);
   }
 

@@ -12,7 +12,7 @@ export interface OpenCall {
 export class Connection {
   readonly member: Member;
   watchCount = 0;
-  /** Response bytes that the operating system has not taken yet. */
+  /** Response bytes that have not gone to the socket yet. */
   unreadBytes = 0;
   /** The part of `unreadBytes` that belongs to unary calls. A stalled stream does not hold back other calls. */
   #unaryUnreadBytes = 0;

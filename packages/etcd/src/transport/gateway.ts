@@ -1,25 +1,11 @@
-import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
-import type { Readable, Writable } from 'node:stream';
-import type { OriginRequest } from '@skerry/api';
 import { jsonOfResponse, requestOfJson } from '../codec/json.ts';
-import { knownError, refusal, type EtcdError } from '../errors.ts';
+import { refusal, type EtcdError } from '../errors.ts';
 import { etcdVersion, type Member } from '../member.ts';
 import { httpRoutes, refusalOf } from '../services/routes.ts';
 import { Call, type CallOptions } from './call.ts';
+import type { Exchange, ResponseHeaders } from './exchange.ts';
 import { detailHeaders, timeoutMsOf, tokenOf } from './headers.ts';
 import { JsonRequestReader } from './json-frames.ts';
-
-/** A request and its response, over HTTP/1.1 or HTTP/2. */
-export interface Exchange extends OriginRequest {
-  readonly method: string;
-  readonly url: string;
-  readonly headers: IncomingHttpHeaders;
-  readonly input: Readable;
-  /** Emits `close` when the response is sent or the client is gone. */
-  readonly output: Writable;
-  /** Sends the status and headers. Returns false if no body can follow. */
-  writeHead(status: number, headers: OutgoingHttpHeaders): boolean;
-}
 
 /** Serves etcd's JSON gateway, `/version` and `/health`. */
 export function serveHttp(exchange: Exchange, { connection, calls }: Pick<CallOptions, 'connection' | 'calls'>): void {
@@ -30,9 +16,8 @@ export function serveHttp(exchange: Exchange, { connection, calls }: Pick<CallOp
   const route = httpRoutes.get(path);
   const foreign = member.host.foreignOrigin(exchange);
   if (foreign !== null) {
-    if (exchange.writeHead(403, jsonType))
-      exchange.output.end(JSON.stringify(jsonOfError(refusal('PERMISSION_DENIED', foreign))));
-    exchange.input.resume();
+    exchange.writeHead(403, jsonType);
+    exchange.end(Buffer.from(JSON.stringify(jsonOfError(refusal('PERMISSION_DENIED', foreign)))));
   } else if (method === 'OPTIONS') reply(exchange, 200, { json: {}, headers: preflightHeaders });
   else if (path === '/version' || path === '/health') {
     if (method !== 'GET' && method !== 'HEAD') refuseMethod(exchange, 'GET');
@@ -41,7 +26,7 @@ export function serveHttp(exchange: Exchange, { connection, calls }: Pick<CallOp
   } else if (route === undefined) fail(exchange, refusalOf(path) ?? refusal('NOT_FOUND', `unknown path ${path}`));
   else if (method !== 'POST') refuseMethod(exchange, 'POST');
   else {
-    const token = tokenOf(headers['grpc-metadata-token'] ?? headers.authorization);
+    const token = tokenOf(headers['grpc-metadata-token'] ?? headers['authorization']);
     const timeoutMs = timeoutMsOf(headers['grpc-timeout']);
     const requiresLeader = headers['grpc-metadata-hasleader'] === 'true';
     new JsonCall(exchange, { route, connection, calls, token, timeoutMs, requiresLeader }).start();
@@ -74,17 +59,17 @@ function jsonOfError({ code, message }: EtcdError): object {
   return { code, message };
 }
 
-function reply(exchange: Exchange, status: number, content: { json: object; headers?: OutgoingHttpHeaders }): void {
+function reply(exchange: Exchange, status: number, content: { json: object; headers?: ResponseHeaders }): void {
   const body = Buffer.from(JSON.stringify(content.json));
-  if (writeHead(exchange, status, { ...content.headers, 'content-length': body.length })) exchange.output.end(body);
-  exchange.input.resume();
+  writeHead(exchange, status, { ...content.headers, 'content-length': body.length });
+  exchange.end(body);
 }
 
 /** Only for a request whose origin is allowed. */
-function writeHead(exchange: Exchange, status: number, headers: OutgoingHttpHeaders): boolean {
-  const { origin } = exchange.headers;
-  const cors = origin === undefined ? {} : { 'access-control-allow-origin': origin, vary: 'origin' };
-  return exchange.writeHead(status, { ...jsonType, ...cors, ...headers });
+function writeHead(exchange: Exchange, status: number, headers: ResponseHeaders): void {
+  const origin = exchange.headers['origin'];
+  const cors = typeof origin !== 'string' ? {} : { 'access-control-allow-origin': origin, vary: 'origin' };
+  exchange.writeHead(status, { ...jsonType, ...cors, ...headers });
 }
 
 /** A stream sends one line for each response, as `{"result": ...}`, and a last line `{"error": ...}` if it fails. */
@@ -96,9 +81,7 @@ class JsonCall extends Call {
     const { frameBytesMax } = options.connection.member.host.limits();
     super(options, new JsonRequestReader(options.route.method.request, frameBytesMax));
     this.#exchange = exchange;
-    exchange.input.on('data', (chunk: Buffer) => this.onData(chunk));
-    exchange.input.on('end', () => this.onInputEnd());
-    exchange.output.on('close', () => this.onClose());
+    exchange.listen(this);
   }
 
   protected encode(response: unknown): Buffer {
@@ -107,29 +90,30 @@ class JsonCall extends Call {
   }
 
   protected writeOnly(bytes: Buffer): void {
-    if (writeHead(this.#exchange, 200, { 'content-length': bytes.length })) this.#exchange.output.end(bytes);
+    writeHead(this.#exchange, 200, { 'content-length': bytes.length });
+    this.#exchange.end(bytes);
   }
 
   protected write(bytes: Buffer, onWritten: () => void): void {
-    this.#isStreaming ||= writeHead(this.#exchange, 200, {});
-    if (this.#isStreaming) this.#exchange.output.write(bytes, onWritten);
+    if (!this.#isStreaming) writeHead(this.#exchange, 200, {});
+    this.#isStreaming = true;
+    this.#exchange.write(bytes, onWritten);
   }
 
   protected writeEnd(error: EtcdError | null): void {
     const exchange = this.#exchange;
     const last = error && { error: jsonOfError(error) };
-    if (this.#isStreaming) exchange.output.end(last === null ? '' : `${JSON.stringify(last)}\n`);
+    if (this.#isStreaming) exchange.end(Buffer.from(last === null ? '' : `${JSON.stringify(last)}\n`));
     else if (error === null) this.writeOnly(Buffer.alloc(0));
     else fail(exchange, error, this.route.kind === 'stream' ? (last as object) : jsonOfError(error));
   }
 
   protected setPaused(isPaused: boolean): void {
-    if (isPaused) this.#exchange.input.pause();
-    else this.#exchange.input.resume();
+    this.#exchange.setPaused(isPaused);
   }
 
   protected abort(): void {
-    this.#exchange.output.destroy(knownError('timeout'));
+    this.#exchange.abort();
   }
 
   /** An empty body stands for an empty object. */

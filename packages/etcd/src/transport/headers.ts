@@ -4,7 +4,8 @@ type HeaderValue = string | string[] | undefined;
 
 /** Carries {@link EtcdError.detail}. */
 const detailHeader = 'skerry-detail';
-const textLengthMax = 2_048;
+/** gRPC clients limit the trailers of a call to 8 KiB. */
+const textLengthMax = 800;
 
 /** The access token in a header, with or without `Bearer`. */
 export function tokenOf(value: HeaderValue): string | null {
