@@ -292,6 +292,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     { kind: 'purge', id, key: 'k' },
     { kind: 'purge', id: { ...id, note: { author: 'ann', message: null } }, key: 'k' },
   ],
+  compact: [{ kind: 'compact', id, revision: 300 }],
   lockRegionSet: [
     { kind: 'lockRegionSet', id, prefix: 'a/', region: regionId('r1') },
     { kind: 'lockRegionSet', id, prefix: '', region: null },
