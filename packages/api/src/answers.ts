@@ -3,18 +3,12 @@ import type { ChangesAnswer, CompactAnswer, CompactedAnswer } from './changes.ts
 import type { ErrorCode } from './errors.ts';
 import type { HistoryAnswer, HistoryStatusAnswer, RangeAnswer } from './history.ts';
 import type { LockRegionsAnswer } from './lock-regions.ts';
+import type { Outcome } from './outcome.ts';
 import type { ProgramAnswer } from './program.ts';
 import type { LeasesAnswer } from './leases.ts';
 import type { ValueView } from './value-types.ts';
 
-/**
- * The outcome of a write.
- * - `applied`: the write took effect.
- * - `refused`: a condition did not hold, for example in a swap, and nothing changed.
- * - `notApplied`: the call timed out, and the write will never take effect.
- * - `undecided`: the write may or may not take effect. If the response has a `ticket`, resolve it to find out.
- */
-export type Outcome = 'applied' | 'refused' | 'notApplied' | 'undecided';
+export type { Outcome };
 
 /**
  * The state of a quorum-less write.

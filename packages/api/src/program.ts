@@ -1,5 +1,5 @@
-import type { Outcome } from './answers.ts';
 import type { IntervalRead, IntervalResult, KeyInterval, KeyState } from './intervals.ts';
+import type { Outcome } from './outcome.ts';
 
 /** Replicas must agree on whether a program exceeds a limit, so these are constants and not settings. */
 export const programLimits = {
