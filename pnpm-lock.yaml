@@ -312,9 +312,6 @@ importers:
       '@skerry/sockets':
         specifier: workspace:*
         version: link:../sockets
-      lossless-json:
-        specifier: 'catalog:'
-        version: 4.3.3
       protobufjs:
         specifier: 'catalog:'
         version: 8.8.1
