@@ -182,12 +182,6 @@ class Round {
     const fields = Array.from({ length: this.#pick([1, 1, 2, 2, 3, 4, 8]) }, () =>
       this.#operation(this.#chance(0.01) ? 'unheard-of' : this.#pick(verbs), written),
     );
-    // A transaction that only creates keys and deletes them again changes nothing, so it takes no index in Skerry.
-    const firstPut = fields.findIndex((operation) => 'Value' in operation);
-    const lastChange = fields.findLastIndex(
-      (operation) => 'Value' in operation || operation['Verb']?.includes('delete'),
-    );
-    if (firstPut >= 0 && !('Value' in (fields[lastChange] ?? {}))) fields.push(this.#operation('set', written));
     const rename = (name: string): string => (this.#chance(0.1) ? name.toLowerCase() : name);
     const operations = fields.map((operation) => {
       const members = Object.entries(operation).map(([name, json]) => `"${rename(name)}":${json}`);

@@ -71,6 +71,8 @@ function run(machine: Machine, steps: readonly ProgramStep[], resultBytesMax: nu
   if (failures.length > 0) return { kind: 'program', revision: history.revision, term, results: [], failures };
   const { revision } = overlay;
   overlay.commit();
+  // The results name this revision even if the program only created keys and deleted them again, so no later write may take it.
+  machine.values.history.keepRevision();
   // A program has no native steps.
   return { kind: 'program', revision, term, results: results as StepResult[], failures: noFailures };
 }

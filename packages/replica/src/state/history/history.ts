@@ -30,6 +30,7 @@ export class History {
   #first: OpenChange | null = null;
   readonly #others: Map<string, OpenChange> = new Map();
   readonly #header: MachineParts['header'];
+  #isKept = false;
   #bytesBefore = 0;
 
   constructor(parts: MachineParts) {
@@ -133,10 +134,17 @@ export class History {
     this.facts.lastRemoval = Math.max(this.facts.lastRemoval, revisions?.modRevision ?? 0);
   }
 
-  /** Ends the open revision. It takes a number only if it changed a register. */
+  /** Makes the open revision take its number, even if its writes cancel each other. */
+  keepRevision(): void {
+    this.#isKept = this.#first !== null;
+  }
+
+  /** Ends the open revision. It takes a number only if it changed a register, or is kept. */
   endRevision(): void {
     this.note = null;
     if (this.#first === null) return;
+    if (this.#isKept) this.facts.revision = this.#first.revision;
+    this.#isKept = false;
     this.#append(this.#first);
     this.#first = null;
     if (this.#others.size === 0) return;

@@ -63,6 +63,8 @@ const listed = (entries: KeyState[], count = entries.length, more = false): Step
 class Model {
   /** Revision 1 is the first item. */
   readonly #revisions: Keys[] = [new Map()];
+  /** A put takes a revision even if the program deletes its key again. */
+  #hasPut = false;
   #keys: Map<string, KeyState> = new Map();
 
   get #initial(): Keys {
@@ -71,11 +73,12 @@ class Model {
 
   run(steps: readonly ProgramStep[]): ProgramResult {
     this.#keys = new Map(this.#initial);
+    this.#hasPut = false;
     const ends = this.#steps(steps);
     const failures = ends.flatMap((end, step) => ('reason' in end ? [{ step, ...end }] : []));
-    const isChanged = [...this.#initial.keys(), ...this.#keys.keys()].some(
-      (key) => this.#initial.get(key) !== this.#keys.get(key),
-    );
+    const isChanged =
+      this.#hasPut ||
+      [...this.#initial.keys(), ...this.#keys.keys()].some((key) => this.#initial.get(key) !== this.#keys.get(key));
     if (failures.length === 0 && isChanged) this.#revisions.push(this.#keys);
     const results = failures.length === 0 ? (ends as StepResult[]) : [];
     return { kind: 'program', revision: this.#revisions.length, term: 1, results, failures };
@@ -144,6 +147,7 @@ class Model {
   }
 
   #write(key: string, fields: { [Name in keyof KeyState]?: KeyState[Name] | undefined }): KeyState {
+    this.#hasPut = true;
     const modRevision = this.#revisions.length + 1;
     const createRevision = this.#keys.get(key)?.createRevision ?? modRevision;
     const changeCount = (this.#initial.get(key)?.changeCount ?? 0) + 1;

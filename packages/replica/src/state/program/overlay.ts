@@ -52,13 +52,9 @@ export class Overlay {
     this.#machine = machine;
   }
 
-  /** The partition's revision after the commit. A key that is created and deleted again takes no revision. */
+  /** The partition's revision after the commit. */
   get revision(): number {
-    const { revision } = this.#machine.header.history;
-    if (this.#writes.length < 2) return revision + this.#writes.length;
-    for (const { key, value } of this.#latestWrites().values())
-      if (value !== null || currentState(this.#machine, key) !== null) return revision + 1;
-    return revision;
+    return this.#machine.header.history.revision + Math.min(1, this.#writes.length);
   }
 
   writeOf(key: string): Write | null {
