@@ -8,7 +8,7 @@ import type { ProgramAnswer } from './program.ts';
 import type { LeasesAnswer } from './leases.ts';
 import type { ValueView } from './value-types.ts';
 
-export type { Outcome };
+export type { Outcome } from './outcome.ts';
 
 /**
  * The state of a quorum-less write.
