@@ -13,6 +13,10 @@ interface BundledPackage extends Required<Manifest> {
   readonly texts: readonly string[];
 }
 
+/** The package `etcd3` does not state the origin of these files. */
+const etcdNotice =
+  'The codec of the etcd API is generated from the definitions in etcd3, which come from etcd: Copyright The etcd Authors, Apache-2.0.';
+
 /** Collects the third-party packages inside our bundles. `npm audit` does not see them, and their licenses must ship with them. */
 export class BundledPackages {
   readonly #directories = new Set<string>();
@@ -40,7 +44,7 @@ export class BundledPackages {
     );
     writeFileSync(
       join(directory, 'notices.txt'),
-      `Skerry contains code from these packages.\n\n${notices.join('\n\n')}\n`,
+      `Skerry contains code from these packages.\n\n${[...notices, etcdNotice].join('\n\n')}\n`,
     );
     writeFileSync(
       join(directory, 'sbom.cdx.json'),
