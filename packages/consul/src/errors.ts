@@ -28,12 +28,13 @@ export function unsupported(feature: string): ConsulError {
 
 /** Translates an error of the node. */
 export function errorOf({ code, detail }: { readonly code: ErrorCode; readonly detail: string }): ConsulError {
-  if (code === 'UNAUTHENTICATED') return new ConsulError(403, `ACL not found: ${detail}`);
+  if (code === 'UNAUTHENTICATED')
+    return new ConsulError(403, `ACL not found: ${detail}. Consul tools take the token in CONSUL_HTTP_TOKEN`);
   if (code === 'FORBIDDEN') return new ConsulError(403, `Permission denied: ${detail}`);
   if (code === 'WRONG_LOCK_REGION') return new ConsulError(403, detail);
   if (code === 'NO_LEADER') return noLeader(detail);
   const { httpStatus, text } = errorEntry(code);
-  const message = detail === '' ? text : `${text} ${detail}`;
+  const message = detail === '' ? text : `${text} Cause: ${detail}`;
   if (httpStatus === 413) return new ConsulError(413, message);
   if (httpStatus === 429) return new ConsulError(429, message, { 'Retry-After': 1 });
   // A client takes 404 for a missing key, and 409 for a transaction that was rolled back.

@@ -173,6 +173,11 @@ describe('a call that Skerry does not support', () => {
     expect(await client.call('Alarm', { action: 2 })).toMatchObject({ code: 12 });
     expect(node.calls).toEqual([]);
   });
+
+  test('of Consul gets no 404, which its client would take for a missing key', async () => {
+    await start();
+    expect(await resultOf(post('/v1/kv/a').end())).toEqual([400, expect.stringContaining('this is the etcd port')]);
+  });
 });
 
 describe('a client that stops reading', () => {

@@ -61,7 +61,9 @@ export function planDevCluster(options: DevOptions, added: readonly string[] = [
   if (options.replication !== undefined) requireInteger('--replication', options.replication, 1, nodesMax);
   requireInteger('--base-port', options.basePort, 1, 65_535);
   if ((options.etcd === true || options.consul === true) && options.partitions > 1)
-    throw new CliError(`--etcd and --consul require one partition, not ${options.partitions}: add --partitions 1`);
+    throw new CliError(
+      `--etcd and --consul require one partition, not ${options.partitions}: use --partitions 1 and a new --data directory`,
+    );
   const portMax = Math.max(...options.sizes.flatMap((n, i) => portsOf(planNode(options, { r: i + 1, n }))));
   if (portMax > 65_535)
     throw new CliError(`the last node would listen on port ${portMax}, above 65535: choose a lower --base-port`);

@@ -96,6 +96,8 @@ function errorOfFailure({ host }: Member, { reason }: StepFailure): Error {
       return knownError(reason);
     case 'valueTooLarge':
       return knownError('requestTooLarge', `a value is larger than ${host.limits().valueBytesMax} bytes`);
+    case 'lockHeld':
+      return refusal('FAILED_PRECONDITION', 'a Consul session holds the key, so it cannot be attached to a lease');
     case 'wrongType':
       return refusal(
         'FAILED_PRECONDITION',

@@ -23,6 +23,9 @@ export function serveHttp(exchange: Exchange, { connection, calls }: Pick<CallOp
     if (method !== 'GET' && method !== 'HEAD') refuseMethod(exchange, 'GET');
     else if (path === '/health') serveHealth(exchange, member, new URLSearchParams(query));
     else reply(exchange, 200, { json: { etcdserver: etcdVersion.server, etcdcluster: etcdVersion.cluster } });
+  } else if (path.startsWith('/v1/')) {
+    // Clients of Consul and of Skerry's HTTP API would take 404 for a missing key.
+    fail(exchange, refusal('INVALID_ARGUMENT', 'this is the etcd port; /v1 is served on consulPort and on clientPort'));
   } else if (route === undefined) fail(exchange, refusalOf(path) ?? refusal('NOT_FOUND', `unknown path ${path}`));
   else if (method !== 'POST') refuseMethod(exchange, 'POST');
   else {

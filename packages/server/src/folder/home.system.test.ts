@@ -24,6 +24,13 @@ async function stoppedNode(options: Readonly<Record<string, unknown>> = {}): Pro
 }
 
 describe('a data folder', () => {
+  test('with several partitions is refused with a front end, and the error names a way out', async () => {
+    const made = await stoppedNode();
+    await expect(made.startNode('a', { bootstrap: ['a'], partitions: 1, etcdPort: 0 })).rejects.toThrow(
+      'restore a backup into a new region',
+    );
+  });
+
   test.each([
     ['partitions', 4, 'was created with --partitions 2, not 4: start with --partitions 2'],
     ['region', 'south', 'contains the data of region region-1, not south: start with --region region-1'],

@@ -13,13 +13,15 @@ export class FolderSettingsError extends Error {
   override readonly name = 'FolderSettingsError';
 }
 
+type Settings = Home & Pick<ServerConfig, 'dataFolder'> & Partial<Pick<ServerConfig, 'etcdPort' | 'consulPort'>>;
+
 /**
  * Makes the folder the home of this node, or throws {@link FolderSettingsError} where it is another one's. A folder that has
  * nothing written down, as an older build leaves it, learns it now: from its records, and where they say nothing, from the
  * settings. Older builds do not look at what is written down here.
  */
 export function claimFolder(
-  config: Home & Pick<ServerConfig, 'dataFolder'>,
+  config: Settings,
   storage: Pick<Storage, 'get' | 'scan' | 'submit'>,
   replica: ReplicaId,
 ): void {
@@ -51,8 +53,14 @@ function learnedHome(storage: Pick<Storage, 'get' | 'scan'>, replica: ReplicaId)
   };
 }
 
-function describe(field: keyof Home, made: string | number, config: Home & { readonly dataFolder: string }): string {
-  const { dataFolder } = config;
+function describe(field: keyof Home, made: string | number, config: Settings): string {
+  const { dataFolder, etcdPort = null, consulPort = null } = config;
+  if (field === 'partitions' && (etcdPort !== null || consulPort !== null)) {
+    return (
+      `${dataFolder} was created with --partitions ${made}, but the etcd and Consul APIs require one partition: start without ` +
+      'their ports, or restore a backup into a new region that has one partition.'
+    );
+  }
   if (field === 'partitions') {
     return (
       `${dataFolder} was created with --partitions ${made}, not ${config.partitions}: start with --partitions ${made}, the ` +

@@ -14,9 +14,13 @@ interface Preparation {
 /** What the front ends need of their region. Each operation has no effect if the region is prepared already. */
 const operations: readonly ClientRequest['operation'][] = [{ kind: 'setHistory', enabled: true }];
 
+/** A node that has just started has not met its peers yet, so its first failures are not logged. */
+const quietMs = 10_000;
+
 /** Sends each operation until it succeeds, which in a rolling upgrade takes until the last node is upgraded. Rejects when aborted. */
 export async function prepareRegion({ requests, log, signal }: Preparation): Promise<void> {
   const backoff = new Backoff({ minMs: 50, maxMs: 2_000 }, cryptoRandom());
+  const quietUntilMs = performance.now() + quietMs;
   let reported = '';
   for (const operation of operations) {
     for (;;) {
@@ -26,7 +30,7 @@ export async function prepareRegion({ requests, log, signal }: Preparation): Pro
           `the etcd and Consul APIs require one partition, but this region has ${answer.partitions.length}; remove etcdPort and consulPort, or restore a backup into a new cluster`,
         );
       if (answer.kind !== 'error') break;
-      if (answer.code !== 'NO_LEADER' && answer.detail !== reported) {
+      if (performance.now() > quietUntilMs && answer.detail !== reported) {
         reported = answer.detail;
         log.warn({ code: answer.code }, `the etcd and Consul APIs cannot serve yet: ${answer.detail}`);
       }

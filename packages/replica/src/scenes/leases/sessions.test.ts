@@ -92,6 +92,19 @@ describe('a session', () => {
       expect([failureOf(ask(program(step))), holding(world, 'k')]).toEqual([failure, after]);
   });
 
+  it('and a lease do not take a key from each other', () => {
+    const { world, ask } = withHistory();
+    for (const operation of [session('s'), grant('lease')]) ask(operation);
+    const leasedPut = (key: string) => ({ kind: 'put', key, value: new Uint8Array(1), lease: 'lease' }) as const;
+    ask(program(lock('locked', 's'), leasedPut('leased')));
+    expect(failureOf(ask(program(leasedPut('locked'))))).toBe('lockHeld');
+    expect(failureOf(ask(program(lock('leased', 's'))))).toBe('lockHeld');
+    expect([holding(world, 'locked'), holding(world, 'leased')]).toEqual([
+      ['s', 1],
+      ['lease', 0],
+    ]);
+  });
+
   it('releases its keys in a new revision, and leaves their value, version, flags and lock index', () => {
     const { world, ask } = withHistory();
     ask(session('s'));

@@ -23,10 +23,19 @@ export function holderOf({ leases }: Pick<State, 'leases'>, current: Pick<Holdin
   return lease !== null && leases.isSession(lease) ? lease : null;
 }
 
-/** A put without a lease keeps a session and detaches any other lease. As in Consul, every put resets the lock index. */
-export function afterPut(state: State, current: Holding | null, lease: string | null): Holding | 'noLease' {
-  if (lease === null) return { lease: holderOf(state, current), lockIndex: 0 };
-  return state.leases.findLive(lease) === null ? 'noLease' : { lease, lockIndex: 0 };
+/**
+ * A put without a lease keeps a session and detaches any other lease. A put with a lease must not replace a session, because another
+ * session could then acquire the key. As in Consul, every put resets the lock index.
+ */
+export function afterPut(
+  state: State,
+  current: Holding | null,
+  lease: string | null,
+): Holding | 'noLease' | 'heldByOther' {
+  const holder = holderOf(state, current);
+  if (lease === null) return { lease: holder, lockIndex: 0 };
+  if (state.leases.findLive(lease) === null) return 'noLease';
+  return holder === null || holder === lease ? { lease, lockIndex: 0 } : 'heldByOther';
 }
 
 /** The checks are in Consul's order, which decides the reason that a client sees. */
@@ -38,7 +47,8 @@ export function afterLock(
   const { leases, header } = state;
   if (leases.lockDelays.isDelayed(key, header.clusterMs)) return 'lockDelay';
   if ((leases.findLive(session)?.keyless?.session ?? null) === null) return 'noSession';
-  const holder = holderOf(state, current);
+  // A key on an etcd or native lease may be that client's lock, so it counts as held.
+  const holder = current?.lease ?? null;
   const lockIndex = current?.lockIndex ?? 0;
   if (holder === null) return { lease: session, lockIndex: lockIndex + 1 };
   return holder === session ? { lease: session, lockIndex } : 'heldByOther';

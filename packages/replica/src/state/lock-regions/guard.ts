@@ -45,9 +45,12 @@ function explain(
     return `${rejected} for now: its lock region ${current}will be ${region} once the rule is in effect. To see what it waits for, run: skerry lock-region ls`;
   }
   const command = setCommand(prefix, own);
-  return machine.header.regions.get(region)?.evicted === true
-    ? `${rejected}, because its lock region is ${region}, which is evicted. To reassign the prefix, run: ${command}`
-    : `${rejected}, because its lock region is ${region}. Send the request there, or move the prefix: ${command} --home ${region}`;
+  const because = `${rejected}, because its lock region is ${region}`;
+  if (machine.header.regions.get(region)?.evicted === true)
+    return `${because}, which is evicted. To reassign the prefix, run: ${command}`;
+  const isClaimed = others.some((other) => other.region === region && claimOn(other, key) === 'exclusive');
+  const pending = isClaimed ? '' : ', which has not confirmed the rule yet (see skerry lock-region ls)';
+  return `${because}${pending}. Send the request there, or move the prefix: ${command} --home ${region}`;
 }
 
 /** The key up to its last slash, or all of it if it has none. */

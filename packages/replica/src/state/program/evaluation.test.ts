@@ -122,6 +122,7 @@ class Model {
   #put({ key, value, lease, keepLease, flags, report }: Extract<ProgramStep, { kind: 'put' }>): StepResult | Failure {
     const before = this.#keys.get(key);
     if (lease === 'gone') return failed('leaseNotFound');
+    if (lease !== undefined && keepLease !== true && (holderOf(before) ?? lease) !== lease) return failed('lockHeld');
     if (key === counterKey) return failed('wrongType');
     if (before === undefined && (value === null || keepLease === true)) return failed('keyNotFound');
     const after = this.#write(key, {
@@ -140,7 +141,7 @@ class Model {
       return listed([bare(this.#write(key, { value, flags, lockIndex: before?.lockIndex }))]);
     }
     if (!sessions.includes(session)) return failed('sessionNotFound');
-    if ((holderOf(before) ?? session) !== session) return failed('lockHeld');
+    if ((before?.lease ?? session) !== session) return failed('lockHeld');
     if (key === counterKey) return failed('wrongType');
     const lockIndex = (before?.lockIndex ?? 0) + (holderOf(before) === session ? 0 : 1);
     return listed([bare(this.#write(key, { value, flags, lease: session, lockIndex: lockIndex || undefined }))]);

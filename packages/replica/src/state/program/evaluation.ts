@@ -14,7 +14,7 @@ import type {
 } from '@skerry/api';
 import { scanInterval, statesIn, unreadable, type States } from '../history/interval-reader.ts';
 import { Selector } from '../history/selection.ts';
-import { afterLock, afterPut, afterUnlock, type Holding } from '../leases/holding.ts';
+import { afterLock, afterPut, afterUnlock } from '../leases/holding.ts';
 import type { Machine } from '../machine.ts';
 import type { Budget } from './budget.ts';
 import { compareHolds, holdsFor } from './conditions.ts';
@@ -50,6 +50,7 @@ const noEntries: StepResult = { kind: 'entries', entries: [], count: 0, more: fa
 const pastValueCost = 16;
 
 const holdingFailures = {
+  noLease: 'leaseNotFound',
   noSession: 'sessionNotFound',
   lockDelay: 'lockDelay',
   heldByOther: 'lockHeld',
@@ -118,7 +119,7 @@ export class Evaluation {
     const { key, report, isNative = false } = step;
     const before = this.overlay.contentsOf(key);
     const holding = this.#holdingAfter(step, before);
-    if (holding === 'noLease') return failure('leaseNotFound');
+    if (typeof holding === 'string') return failure(holdingFailures[holding]);
     const refusal = this.#refusalOfWrite(before, step.value);
     if (refusal !== null) return refusal;
     const value = step.value ?? before.value;
@@ -130,7 +131,7 @@ export class Evaluation {
     return this.#report(report === 'written' ? withoutValue(this.overlay.stateOf(key)) : previous);
   }
 
-  #holdingAfter(step: PutStep & { readonly isNative?: true }, before: Contents): Holding | 'noLease' {
+  #holdingAfter(step: PutStep & { readonly isNative?: true }, before: Contents): ReturnType<typeof afterPut> {
     const { lease = null } = step;
     if (step.keepLease === true) return { lease: before.lease, lockIndex: 0 };
     // Logs of earlier versions attach keys to a lease that is over but not yet removed.
