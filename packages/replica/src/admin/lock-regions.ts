@@ -26,6 +26,8 @@ export class LockRegions {
   #lookedMs = Number.NEGATIVE_INFINITY;
   /** The applied index at which the leader last found no step to take. */
   #idleAt = -1;
+  /** The term and the count of reserved writes at which the leader last found no rule at all. */
+  #withoutRulesAt = '';
   #isWriting = false;
 
   constructor(turn: Turn, partitions: readonly Partition[], admin: Admin) {
@@ -91,9 +93,14 @@ export class LockRegions {
   }
 
   #isStepDue(): boolean {
-    const { isLeader, state, links } = this.#first;
+    const { isLeader, state, links, currentTerm } = this.#first;
     if (!isLeader || state.applied === this.#idleAt || links.exchange.isRunning) return false;
-    if (isLockStateDue(readLockState(state))) return true;
+    // A scan sorts the unsaved writes, which costs a busy leader several percent of its time.
+    const version = `${currentTerm}/${state.values.reservedWrites}`;
+    if (version === this.#withoutRulesAt) return false;
+    const lockState = readLockState(state);
+    if (isLockStateDue(lockState)) return true;
+    if (lockState.next.rules.length === 0) this.#withoutRulesAt = version;
     this.#idleAt = state.applied;
     return false;
   }

@@ -1,4 +1,4 @@
-import type { RegionId } from '@skerry/base';
+import { LinkedList, type Linked, type RegionId } from '@skerry/base';
 import {
   acknowledgement,
   isWrite,
@@ -31,8 +31,8 @@ const stopping: Absence = { code: 'STOPPING', detail: 'the node is shutting down
 export class FrontEndCalls {
   readonly #options: FrontEndCallsOptions;
   readonly #sessions: SessionPool;
-  readonly #calls = new Set<Call>();
-  readonly #watches = new Set<Call>();
+  readonly #calls = new LinkedList<Call>();
+  readonly #watches = new LinkedList<Call>();
   #absence: Absence | null = starting;
 
   constructor(options: FrontEndCallsOptions) {
@@ -67,14 +67,14 @@ export class FrontEndCalls {
 
   turnAway(absence: Absence): void {
     if (this.#absence !== stopping) this.#absence = absence;
-    for (const watch of this.#watches) watch.refuse(absence);
+    for (const watch of this.#watches.all()) watch.refuse(absence);
   }
 
   /** Ends the watches, and the calls that are still open after `drainMs`. */
   async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
     this.turnAway(stopping);
     await untilDrained(() => this.#calls.size === 0, drainMs, isRemoved);
-    for (const call of this.#calls) call.refuse(stopping);
+    for (const call of this.#calls.all()) call.refuse(stopping);
   }
 
   #call(caller: Caller, request: ClientRequest, receiver: FrontEndReceiver): FrontEndCall {
@@ -98,38 +98,40 @@ function isWatch({ kind }: { readonly kind: string }): boolean {
   return kind === 'watch' || kind === 'changes';
 }
 
-class Call implements FrontEndCall, RequestOwner {
+class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   readonly #options: FrontEndCallsOptions;
-  /** Holds this call until it ends. */
-  readonly #open: Set<Call>;
   readonly #receiver: FrontEndReceiver;
   /** Null if the call was refused before it reached the request path. */
   handle: RequestHandle | null = null;
   write: PooledWrite | null = null;
+  /** Null once the call has ended. */
+  list: LinkedList<Call> | null = null;
+  previous: Call | null = null;
+  next: Call | null = null;
 
-  constructor(options: FrontEndCallsOptions, open: Set<Call>, receiver: FrontEndReceiver) {
+  constructor(options: FrontEndCallsOptions, open: LinkedList<Call>, receiver: FrontEndReceiver) {
     this.#options = options;
-    this.#open = open;
     this.#receiver = receiver;
     open.add(this);
   }
 
   onAnswer(_tag: number, answer: Answer): void {
     if (!isWatch(answer)) {
-      this.#open.delete(this);
+      this.list?.remove(this);
       this.write?.end(answer);
     }
     this.#deliver(answer);
   }
 
   refuse({ code, detail }: Absence): void {
-    if (!this.#open.has(this)) return;
+    if (this.list === null) return;
     this.cancel();
     this.#deliver({ kind: 'error', code, detail });
   }
 
   cancel(): void {
-    if (!this.#open.delete(this)) return;
+    if (this.list === null) return;
+    this.list.remove(this);
     if (this.handle !== null) this.#options.requests.cancel(this.handle);
     this.write?.end(null);
   }

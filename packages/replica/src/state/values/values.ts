@@ -92,6 +92,8 @@ export class Values {
   #changes: AppliedChange[] = [];
   #stampsAhead = 0;
   #reading: BatchHeader = { wallMs: 0, clampMs: 0, clusterMs: 0, replica: replicaId(0), valueBytesMax: 0 };
+  /** Counts the writes of keys under the reserved prefix. It is not stored, and serves to skip scans of them. */
+  reservedWrites = 0;
   readonly own: OwnLog;
   /** Those of the reading. */
   #limits: typeof defaultLimits = defaultLimits;
@@ -439,6 +441,7 @@ export class Values {
     if (record.lease !== null && before !== record.lease) leases.attach(record.lease, key);
     header.clock = stampMax(header.clock, valueStamp(record.value));
     noteUse(record.value, header);
+    if (key.charCodeAt(0) === 0) this.reservedWrites++;
     this.digests.replace(key, previous?.value ?? null, record.value);
     const { value, lease, given, lockIndex } = record;
     const revisions = this.history.put(key, value, previous, region);
