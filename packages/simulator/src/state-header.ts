@@ -76,11 +76,11 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
   const [modulus = 0] = features.includes('split') ? [reader.varint(), reader.u8(), reader.varint()] : [];
   if (features.includes('split')) for (let left = 3 * reader.count() + 1; left > 0; left--) reader.varint();
   if (features.includes('revisions')) {
-    for (let left = 15; left > 0; left--) reader.varint();
+    for (let left = 13; left > 0; left--) reader.varint();
     reader.text();
     reader.varint();
   }
-  if (version > 6) reader.varint();
+  if (version > 6) for (let left = 3; left > 0; left--) reader.varint();
   reader.end();
   const common = new Uint8Array(before + bytes.length - after);
   common.set(bytes.subarray(0, before));

@@ -36,7 +36,7 @@ import type { OriginState } from './regions/region-log.ts';
 import { positionsLayout, regionLayout, type RegionRecord } from './regions/region-record.ts';
 import { TakenAway, takenAwayLayout } from './values/taken-away.ts';
 import { revisionsFeature } from './features.ts';
-import { historyFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
+import { historyFactsLayout, laterFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
 import { hasKey } from './slice.ts';
 
 /** The facts of a partition's applied state that are not under a key of their own; one record, written with the data. */
@@ -209,21 +209,21 @@ const layout = record<Omit<StateHeader, 'features' | 'split' | 'history'>>({
 const version = 5;
 /** The features in use follow the other fields. A header without features keeps the format of 0.1. */
 const versionWithFeatures = 6;
-/** Adds `history.baseMs`. Only a header with history has this version. */
-const versionWithBaseTime = 7;
+/** Adds `laterFactsLayout`. Only a header with history has this version. */
+const versionWithLaterFacts = 7;
 const featureList = list(text);
 
 export function encodeHeader(header: StateHeader): Uint8Array {
   const writer = new ByteWriter(256);
   const { features } = header;
   const hasHistory = features.has(revisionsFeature);
-  const featureVersion = hasHistory ? versionWithBaseTime : versionWithFeatures;
+  const featureVersion = hasHistory ? versionWithLaterFacts : versionWithFeatures;
   layout.write(writer.u8(features.size === 0 ? version : featureVersion), header);
   if (features.size > 0) featureList.write(writer, [...features]);
   if (features.has('split')) splitLayout.write(writer, header.split);
   if (hasHistory) {
     historyFactsLayout.write(writer, header.history);
-    count.write(writer, header.history.baseMs);
+    laterFactsLayout.write(writer, header.history);
   }
   return writer.finish();
 }
@@ -231,15 +231,15 @@ export function encodeHeader(header: StateHeader): Uint8Array {
 export function decodeHeader(bytes: Uint8Array): StateHeader {
   const reader = new ByteReader(bytes.slice());
   const found = reader.u8();
-  if (found !== version && found !== versionWithFeatures && found !== versionWithBaseTime)
+  if (found !== version && found !== versionWithFeatures && found !== versionWithLaterFacts)
     throw new DecodeError(`unsupported state header version ${found}`);
   const header = layout.read(reader);
   const features = new Set(found === version ? [] : featureList.read(reader));
   const split = features.has('split') ? splitLayout.read(reader) : neverSplit;
-  const history = features.has(revisionsFeature) ? historyFactsLayout.read(reader) : noHistory();
-  const baseMs = found === versionWithBaseTime ? count.read(reader) : 0;
+  const history = features.has(revisionsFeature) ? historyFactsLayout.read(reader) : {};
+  const later = found === versionWithLaterFacts ? laterFactsLayout.read(reader) : {};
   reader.end();
-  return { ...header, features, split, history: { ...history, baseMs } };
+  return { ...header, features, split, history: { ...noHistory(), ...history, ...later } };
 }
 
 /** The keys of a partition in this state. */

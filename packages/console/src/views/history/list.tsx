@@ -24,7 +24,7 @@ interface Changes {
 
 const everyMs = 2_000;
 
-/** The changes of a key or prefix, newest first. The list stands still while a change is open, so that it cannot scroll away. */
+/** The changes of a key or prefix, newest first. The list is not refreshed while a change is open, so that it cannot scroll away. */
 export function ChangeList({ name, isPrefix, pageChanges, region, databases, onWritten }: ListProps): JSX.Element {
   const [count, setCount] = useState(pageChanges);
   const list = useRef<HTMLUListElement>(null);

@@ -38,9 +38,16 @@ export interface HistoryFacts {
 /** A restore skips this many revisions, because clients may have seen revisions that the backup does not have. */
 export const restoreGap: number = 2 ** 30;
 
-type FirstFacts = Omit<HistoryFacts, 'baseMs'>;
+type LaterFacts = Pick<HistoryFacts, 'baseMs' | 'restoredRevision' | 'lastRemoval'>;
+type FirstFacts = Omit<HistoryFacts, keyof LaterFacts>;
 
-/** The header stores `baseMs` after these fields, depending on its version. */
+/** The header stores these after {@link historyFactsLayout}, depending on its version. */
+export const laterFactsLayout: Field<LaterFacts> = record<LaterFacts>({
+  baseMs: count,
+  restoredRevision: count,
+  lastRemoval: count,
+});
+
 export const historyFactsLayout: Field<FirstFacts> = record<FirstFacts>({
   generation: count,
   isEnabled: bool,
@@ -49,8 +56,6 @@ export const historyFactsLayout: Field<FirstFacts> = record<FirstFacts>({
   oldestRevision: count,
   oldestMs: count,
   compactedRevision: count,
-  restoredRevision: count,
-  lastRemoval: count,
   bytes: count,
   bytesMax: count,
   firstStored: count,
