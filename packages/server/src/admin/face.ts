@@ -185,12 +185,11 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     if (absence !== null) throw new HttpError(absence.code, absence.detail);
     const unrolled = mode === 'rolling' ? options.whyNotRolled() : null;
     if (unrolled !== null) throw new HttpError('NO_LEADER', unrolled);
-    if (mode === 'consistent' || mode === 'synced') {
-      requireLeaders(status(), started()?.mesh.strangers() ?? []);
-      requireAnnounced(config.node, options.regions());
-    }
+    const needsQuorum = mode === 'consistent' || mode === 'synced';
+    if (needsQuorum) requireLeaders(status(), started()?.mesh.strangers() ?? []);
     const why = notSynchronized(options.regions());
     if (mode === 'synced' && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
+    if (needsQuorum) requireAnnounced(config.node, options.regions());
     // Another region that lags or is away makes this one no less ready.
     const regions = regionHealth(options.regions());
     return {
