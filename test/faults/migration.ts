@@ -23,7 +23,7 @@ type DyingAt = ReturnType<typeof dyingAtSyncs>;
 export const migration: Scenario = {
   name: 'migration',
   summary:
-    'data directories of 0.1 are converted, and downgraded again; the nodes are killed before and after each sync',
+    'data directories of 0.1 are converted, and downgraded to 0.1 and 0.2; the nodes are killed before and after each sync',
   trials: 100,
   run: async (context) => {
     const skipped = missingPrograms(['cc']).length > 0 ? 'there is no C compiler' : whyNoBuilds('0.1', '0.2');
@@ -53,7 +53,7 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
   // A run with few trials ends before the conversion does.
   if (left[7] === 0 || (left[9] === 0 && left[7] < trials))
     violations.push('no kill came before the new format, or none after it');
-  violations.push(...(await goBack(region, kept, dyingAt)));
+  violations.push(...(await goBackToFirst(region, kept, dyingAt)), ...(await goBackToPrevious(region, kept)));
   return report(
     [
       { name: 'kills that left format 7', value: left[7], unit: 'count' },
@@ -86,9 +86,10 @@ async function isKilled(node: RegionNode, env: Readonly<Record<string, string>>)
 
 /**
  * Version 0.1 refuses format 9 by name, and opens the directories again after a downgrade that was interrupted at every sync. The
- * region runs on 0.2 in between, because on this version it would switch to causal-context merge, which prevents the downgrade.
+ * region runs on 0.2 in between, and each node then runs alone on this version. With a quorum it would switch to causal-context merge,
+ * which 0.1 cannot read.
  */
-async function goBack(region: Region, kept: Kept, dyingAt: DyingAt): Promise<string[]> {
+async function goBackToFirst(region: Region, kept: Kept, dyingAt: DyingAt): Promise<string[]> {
   const problems: string[] = [];
   const bin = await binOf('0.2');
   resetDirectories(region);
@@ -100,6 +101,9 @@ async function goBack(region: Region, kept: Kept, dyingAt: DyingAt): Promise<str
   await region.settled();
   await region.stop();
   for (const node of region.nodes) {
+    node.start({ bin: skerryBin });
+    await region.listening([node]);
+    await node.kill();
     node.start();
     if ((await node.ended) !== 1 || !node.log.includes('the data folder has format 9'))
       problems.push(`version 0.1 did not refuse format 9 by name: ${node.log.slice(-300)}`);
@@ -117,6 +121,20 @@ async function goBack(region: Region, kept: Kept, dyingAt: DyingAt): Promise<str
     if (count !== largeCount) problems.push(`after a downgrade: ${node.name} has ${count} large values`);
   }
   return [...problems, ...(await whatIsMissing(region, kept)).map((problem) => `after a downgrade: ${problem}`)];
+}
+
+/** Version 0.2 opens the directories after the whole region has run on this version. */
+async function goBackToPrevious(region: Region, kept: Kept): Promise<string[]> {
+  const bin = await binOf('0.2');
+  resetDirectories(region);
+  for (const node of region.nodes) node.start({ bin: skerryBin });
+  await region.ready();
+  await region.settled();
+  await region.stop();
+  for (const node of region.nodes)
+    if ((await node.downgrade()) !== 0 || formatOf(node) !== 9) return [`not ready for 0.2: ${node.log.slice(-300)}`];
+  for (const node of region.nodes) node.start({ bin });
+  return (await whatIsMissing(region, kept)).map((problem) => `on 0.2: ${problem}`);
 }
 
 function formatOf({ dataFolder }: RegionNode): 7 | 9 {

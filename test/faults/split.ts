@@ -69,14 +69,15 @@ async function missing(client: Client, count: number): Promise<string[]> {
   return isWhole ? [] : [`of ${count} keys, ${found.length} are listed with their values`];
 }
 
-/** Version 0.1 cannot read split partitions, so `--downgrade` refuses, and the data directory still opens. */
+/** Version 0.1 cannot read split partitions, so `--downgrade` does not convert the data directory for it. */
 async function noWayBack(region: Region): Promise<string[]> {
   const node = region.nodes[0] as RegionNode;
   await node.stop();
-  const code = await node.downgrade();
+  await node.downgrade();
   node.start(upgraded);
   await region.ready();
-  return code === 0 ? ['a data directory with split partitions was converted to the format of 0.1'] : [];
+  const isConverted = node.log.includes('has format 7');
+  return isConverted ? ['a data directory with split partitions was converted to the format of 0.1'] : [];
 }
 
 async function underLoad(

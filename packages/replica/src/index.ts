@@ -41,7 +41,8 @@ export { replayAll } from './state/history/replay.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
 export { isOfKey, positionsOfKey } from './state/regions/seen-in.ts';
-export { closedWayBack, storedFacts, type StoredFacts } from './stored-facts.ts';
+export { downgradeObstacles, storedFeatures } from './downgrade.ts';
+export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
   storedEntries,

@@ -3,7 +3,6 @@ import { logStart } from './group/open-group.ts';
 import type { StorageReader } from './ports/storage.ts';
 import { isPlacedElsewhere } from './state/cluster/placement.ts';
 import { storedRoots } from './turn/slices.ts';
-import { namesFeature, revisionsFeature, splitFeature } from './state/features.ts';
 import { storedHeaders } from './state/stored.ts';
 
 /** What the records of a replica say of how it was set up. */
@@ -39,16 +38,6 @@ export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredF
       !hasRecords(storage, 'l') &&
       !hasRecords(storage, 'w'),
   };
-}
-
-/** The feature in these records that 0.1 cannot read, or null. */
-export function closedWayBack(storage: StorageReader): 'revisions' | 'split' | 'names' | null {
-  for (const { features } of storedHeaders(storage)) {
-    if (features.has(revisionsFeature)) return 'revisions';
-    if (features.has(splitFeature)) return 'split';
-    if (features.has(namesFeature)) return 'names';
-  }
-  return null;
 }
 
 /** Log entries are under `l`, pending writes under `w`. */

@@ -2,7 +2,7 @@ import { StorageFailedError, type StorageEvents } from '@skerry/replica';
 import { defaultGroupCommitLimits, type GroupCommitLimits } from './group-commit.ts';
 import { errorNumber, errorNumberOf } from './environment.ts';
 import { formatVersion } from './identity.ts';
-import { ensureJournal, removeJournal } from './journal/carry-over.ts';
+import { ensureJournal } from './journal/carry-over.ts';
 import { FolderDisk, OutOfSpaceError } from './journal/disk.ts';
 import { Journal } from './journal/journal.ts';
 import { JournalStorage } from './journal/journal-storage.ts';
@@ -45,18 +45,6 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
       onFailed: (failure) => options.events.onFailed?.(failure),
     });
   });
-}
-
-/** Carries a folder back to the format without a journal and without compression, which version 0.1 opens. Throws as {@link openStorage} does. */
-export async function downgradeFolder(folder: string): Promise<void> {
-  const { environment, unlock } = await openFolder({ folder, create: false }, async (opened) => {
-    await removeJournal(opened).catch(
-      tellingOfRoom(opened, 'for the contents of its journal and its uncompressed values'),
-    );
-    return opened;
-  });
-  await environment.close();
-  unlock();
 }
 
 /** The tree of a folder by itself. */

@@ -157,7 +157,7 @@ export class RegionNode {
     });
   }
 
-  /** Converts the data directory of a stopped node to the format of version 0.1. Resolves to the exit code. */
+  /** Runs `--downgrade` on the data directory of a stopped node. Resolves to the exit code. */
   downgrade(env: Readonly<Record<string, string>> = {}): Promise<number | null> {
     this.start({ args: ['--downgrade'], bin: skerryBin, env });
     this.#asked = true;

@@ -65,17 +65,6 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
     },
   );
 
-  test('are not downgraded if version 0.1 could not read them, and still open', async () => {
-    region = await Region.plan({ folder: unpack('release-0.2'), settings });
-    for (const node of region.nodes) {
-      expect(await node.downgrade()).toBe(1);
-      expect(node.log).toContain('which version 0.1 cannot read. No conversion is needed for version 0.2');
-      node.start();
-    }
-    await region.ready();
-    expect(await missing(region, readJson<Kept>('release-0.2', 'kept.json'))).toEqual([]);
-  });
-
   test('take less room than the values that the nodes were given since, if these can be compressed', async () => {
     region = await Region.start({ folder: unpack('format-8'), settings: { ...settings, journalFileBytes: 262_144 } });
     const db = await region.client();

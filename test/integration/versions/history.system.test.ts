@@ -80,7 +80,7 @@ describe('history', { timeout: 120_000 }, () => {
     const folder = unpack('format-9-history');
     const [node] = (await Region.plan({ ...recorded, folder })).nodes;
     expect(await node?.downgrade()).toBe(1);
-    expect(node?.log).toContain('have recorded history, which no version before 0.3 can read');
+    expect(node?.log).toContain('revisions: the region has recorded history');
     const db = await (await start({ ...recorded, folder })).client();
     expect(await valuesOf(db, 'counted')).toEqual(counted.toReversed());
     expect((await db.get('counted', { revision: 5 })).value).toBe('3');

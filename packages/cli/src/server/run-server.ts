@@ -1,5 +1,5 @@
 import { exitCodes, startServer, type RunningServer, type ServerConfig, type StartOrder } from '@skerry/server';
-import { compactFolder, downgradeFolder, formatWithoutJournal } from '@skerry/storage-lmdb';
+import { compactFolder, downgradeFolder, formatWithoutJournal, type Downgrade } from '@skerry/storage-lmdb';
 import { visible } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { onHangUp } from './hang-up.ts';
@@ -57,15 +57,29 @@ export async function runServer(config: ServerConfig, options: RunServerOptions)
   }
 }
 
-/** Converts the data directory of a stopped node to the format of version 0.1. Resolves to the exit code. */
+/** Prepares the data directory of a stopped node for version 0.2. Resolves to the exit code. */
 export async function downgrade(config: ServerConfig, options: RunServerOptions): Promise<number> {
+  const { terminal } = options;
+  const directory = visible(config.dataFolder);
+  let outcome: Downgrade;
   try {
-    await downgradeFolder(config.dataFolder);
+    outcome = await downgradeFolder(config.dataFolder);
   } catch (error) {
     return reportFailure(error, config, { ...options, what: 'cannot be downgraded' });
   }
-  options.terminal.out(
-    `${visible(config.dataFolder)} has format ${formatWithoutJournal}: start version 0.1 on it, unless the cluster has used a feature that 0.1 lacks (docs/upgrading.md). Later versions convert it again\n`,
+  if (outcome.kind === 'refused') {
+    terminal.err(
+      `skerry: ${config.node} cannot be downgraded: ${directory} uses features that version 0.2 cannot read\n` +
+        outcome.obstacles.map((obstacle) => `  ${visible(obstacle)}.\n`).join('') +
+        'Nothing was changed. Start this version again. To move the keys to a new 0.2 cluster, use skerry kv export and ' +
+        'skerry kv import (docs/upgrading.md).\n',
+    );
+    return 1;
+  }
+  terminal.out(
+    outcome.kind === 'converted'
+      ? `${directory} has format ${formatWithoutJournal} and is ready for version 0.2 or 0.1\n`
+      : `${directory} is ready for version 0.2 and needed no conversion. Version 0.1 cannot open it\n`,
   );
   return 0;
 }

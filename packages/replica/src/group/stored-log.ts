@@ -225,7 +225,7 @@ export class StoredLog implements LogReader {
   #read(index: number): Entry {
     const record = this.#store.get(this.#keys.entry(index));
     if (record === undefined) throw this.#corrupt(index, 'is missing');
-    return decodeEntry(new ByteReader(record.slice(chainBytes)));
+    return decodeLogRecord(record);
   }
 
   #verify(): void {
@@ -252,6 +252,11 @@ export class StoredLog implements LogReader {
 export function isForgotten(store: Pick<StagedStore, 'get'>, partition: PartitionId): boolean {
   const record = store.get(raftKeys(partition).log);
   return record !== undefined && decodeBase(record).index === 0;
+}
+
+/** Decodes a copy, because storage reuses its memory. */
+export function decodeLogRecord(record: Uint8Array): Entry {
+  return decodeEntry(new ByteReader(record.slice(chainBytes)));
 }
 
 function decodeBase(bytes: Uint8Array): Base {

@@ -1,4 +1,4 @@
-import { allSteps, programWrites, type ClientRequest, type ProgramOperation, type ProgramStep } from '@skerry/api';
+import { programWrites, type ClientRequest, type ProgramOperation } from '@skerry/api';
 import { assertPresent, Fifo } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import { consistentKeysOf } from '../placement/scope.ts';
@@ -6,7 +6,7 @@ import { whenLinearized } from '../reads/lists.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import { readProgram, severalPartitions, withoutHistory } from '../state/commands/program.ts';
 import { flagsFeature } from '../state/features.ts';
-import { lonePutKeyOf, scans } from '../state/program/shape.ts';
+import { scans, setsFlags } from '../state/program/shape.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
@@ -101,8 +101,4 @@ export class Programs {
     if (timeoutMs !== null && isOpen())
       this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => answer(writeAnswer('program', '', { kind: 'timedOut' })));
   }
-}
-
-function setsFlags(steps: readonly ProgramStep[]): boolean {
-  return lonePutKeyOf(steps) === null && allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
 }

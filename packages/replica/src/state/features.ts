@@ -7,7 +7,7 @@ import type { Part } from '@skerry/crdt';
  * that is added later is a feature under its own name. Append only, because regions announce a count.
  *
  * Version 0.1 has none of these features, and 0.2 has all up to `names`. A 0.2 node uses a feature only if its peers announce it, so
- * a name stays in the list even when this version no longer checks it.
+ * a name stays in the list even when this version no longer checks it. `downgrade.ts` says which of the later ones prevent a downgrade.
  */
 export const features: readonly string[] = [
   'boundedCounter',

@@ -273,7 +273,7 @@ function encodeSession(session: Session): Uint8Array {
   return writer.finish();
 }
 
-function decodeSession(bytes: Uint8Array): Session {
+export function decodeSession(bytes: Uint8Array): Session {
   const reader = new ByteReader(bytes);
   const session = emptySession(reader.u48());
   session.quorumless = reader.bool();

@@ -1,6 +1,5 @@
-import { closedWayBack, type StorageWrite } from '@skerry/replica';
+import type { StorageWrite } from '@skerry/replica';
 import { commitGroup, type Environment } from '../environment.ts';
-import { StorageOpenError } from '../errors.ts';
 import {
   formatVersion,
   formatWithoutJournal,
@@ -53,31 +52,12 @@ export async function ensureJournal(
  */
 export async function removeJournal({ folder, environment, identity }: Folder): Promise<void> {
   if (identity.formatVersion === formatWithoutJournal) return;
-  requireDowngradable({ folder, environment });
   await inflateAll(environment);
   await checkpointAll({ folder, environment });
-  // The journal may have held the change that prevents the downgrade.
-  requireDowngradable({ folder, environment });
   await commitGroup(environment, [encodeJournalState(null)]);
   await removeEmptyFiles(new FolderDisk(folder));
   setRecord(environment, identity, formatWithoutJournal);
   writeIdentityFile(folder, { ...identity, formatVersion: formatWithoutJournal });
-}
-
-function requireDowngradable({ folder, environment }: Pick<Folder, 'folder' | 'environment'>): void {
-  const obstacle = closedWayBack(new LmdbReader(environment, () => {}, null));
-  if (obstacle === null) return;
-  if (obstacle === 'revisions')
-    throw new StorageOpenError(
-      'FORMAT_VERSION',
-      `the partitions in ${folder} have recorded history, which no version before 0.3 can read`,
-    );
-  const what = obstacle === 'split' ? 'have split' : 'use causal-context merge';
-  throw new StorageOpenError(
-    'FORMAT_VERSION',
-    `the partitions in ${folder} ${what}, which version 0.1 cannot read. ` +
-      'No conversion is needed for version 0.2 or later: start it on the directory as it is',
-  );
 }
 
 /** A record reads the same in either form, so this may be cut off after any transaction. */

@@ -29,3 +29,7 @@ export function scans(steps: readonly ProgramStep[]): boolean {
     allSteps(steps).some((step) => step.kind === 'read' && step.read.revision !== undefined)
   );
 }
+
+export function setsFlags(steps: readonly ProgramStep[]): boolean {
+  return lonePutKeyOf(steps) === null && allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
+}

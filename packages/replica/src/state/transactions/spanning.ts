@@ -43,9 +43,17 @@ export interface Waiting {
 }
 
 const touch: Field<Touch> = record<Touch>({ writes: list(text), reads: list(text) });
-const preparedLayout = record<Prepared>({ preparation: record<Preparation>(preparationFields), touch });
-const decisionLayout = record<Decision>({ name: nameLayout, end: ending, left: list(partition), whole: lastWhole });
-const waitingLayout = record<Waiting>({ name: text, command: bytes, touch, speaker: replica });
+export const preparedLayout: Field<Prepared> = record<Prepared>({
+  preparation: record<Preparation>(preparationFields),
+  touch,
+});
+export const decisionLayout: Field<Decision> = record<Decision>({
+  name: nameLayout,
+  end: ending,
+  left: list(partition),
+  whole: lastWhole,
+});
+export const waitingLayout: Field<Waiting> = record<Waiting>({ name: text, command: bytes, touch, speaker: replica });
 
 /** What one partition knows of transactions over several partitions: parts that are prepared, who waits for them, what was decided. */
 export class Spanning {

@@ -1,0 +1,237 @@
+import { ByteReader, partitionId } from '@skerry/base';
+import { decodeValue } from '@skerry/crdt';
+import { decodeLogRecord } from './group/stored-log.ts';
+import type { StorageReader } from './ports/storage.ts';
+import { decodeBatch } from './state/batch.ts';
+import { decodeCommand, type Command, type CommandId } from './state/command.ts';
+import {
+  abroadFeature,
+  afterFeature,
+  epochFeature,
+  features,
+  featuresOfEveryNode,
+  flagsFeature,
+  idempotencyFeature,
+  lockRegionsFeature,
+  namesFeature,
+  regionStatusFeature,
+  revisionsFeature,
+  safeEvictionFeature,
+  spanningFeature,
+  splitFeature,
+  unreachedFeature,
+  votersFeature,
+  zonesFeature,
+} from './state/features.ts';
+import { decodeHeader } from './state/header.ts';
+import { setsFlags } from './state/program/shape.ts';
+import { decodePending } from './state/promotion/pending-write.ts';
+import { decoded } from './state/record.ts';
+import { decodeEntryList, decodeRegionEntry } from './state/regions/region-entry.ts';
+import { decodeResult, type CommandResult } from './state/result.ts';
+import { decodeSession } from './state/sessions.ts';
+import { activeKeys, storedHeaders } from './state/stored.ts';
+import type { SpanningTxn } from './state/transactions/spanning-txn.ts';
+import { decisionLayout, preparedLayout, waitingLayout } from './state/transactions/spanning.ts';
+import { decodeConflict } from './state/values/ledger.ts';
+import { stateKeys, type StateKeys } from './store/keys.ts';
+
+const isPermanent = 'This cannot be undone';
+
+/**
+ * For each feature that 0.2 lacks, what the operator is told if a data directory uses it. Null means that the feature stores nothing,
+ * or only records that 0.2 ignores or applies in the same way.
+ */
+export const obstacleOfFeature: Readonly<Record<string, string | null>> = {
+  [unreachedFeature]: null,
+  [epochFeature]: null,
+  [regionStatusFeature]: null,
+  [votersFeature]: null,
+  [afterFeature]: null,
+  [safeEvictionFeature]: `a region was evicted or rebuilt while the cluster used bounded counters or cross-partition transactions. ${isPermanent}`,
+  [idempotencyFeature]:
+    'HTTP writes have used an Idempotency-Key. Stop sending the header, and run this version until the keys have expired ' +
+    '(clientLimits.idempotencyKeepMs) and newer writes have replaced them in the Raft log (limits.logKeepEntries)',
+  [revisionsFeature]: `the region has recorded history, or has stored an etcd lease, a Consul session or flags. ${isPermanent}`,
+  [flagsFeature]: `values were written with Consul's flags. ${isPermanent}`,
+  [lockRegionsFeature]: `the cluster has had a lock-region rule, or a node of the region has had the etcd or Consul API enabled. ${isPermanent}`,
+};
+
+/** One line for each of the `used` features that 0.2 cannot read. */
+export function downgradeObstacles(used: ReadonlySet<string>): string[] {
+  return [...used].sort().flatMap((name) => {
+    if (featuresOfEveryNode.includes(name) || obstacleOfFeature[name] === null) return [];
+    return `${name}: ${obstacleOfFeature[name] ?? 'a later version has used this feature. Run --downgrade with that version'}`;
+  });
+}
+
+/** The feature that introduced each command, or null if 0.1 has it. */
+const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
+  set: null,
+  delete: null,
+  swap: null,
+  update: null,
+  fence: null,
+  txn: null,
+  promote: null,
+  expire: null,
+  leaseGrant: null,
+  leaseKeepAlive: null,
+  leaseRevoke: null,
+  announce: null,
+  memberSet: null,
+  memberRemove: null,
+  admit: null,
+  remote: null,
+  regionSet: null,
+  retain: null,
+  mergeValues: null,
+  adopt: null,
+  reseed: null,
+  offer: null,
+  reseeded: null,
+  seeding: null,
+  replaceValues: null,
+  placementRules: 'placement',
+  place: 'placement',
+  memberTraits: zonesFeature,
+  txnInUse: spanningFeature,
+  txnPrepare: spanningFeature,
+  txnDecide: spanningFeature,
+  txnAsk: spanningFeature,
+  txnEnd: spanningFeature,
+  txnEnded: spanningFeature,
+  txnAbroad: abroadFeature,
+  txnEndWhole: abroadFeature,
+  txnAskOf: splitFeature,
+  partitionsWanted: splitFeature,
+  splitBegin: splitFeature,
+  splitClose: splitFeature,
+  goByNames: namesFeature,
+  joinValues: namesFeature,
+  newLog: namesFeature,
+  nextLog: namesFeature,
+  safeEviction: safeEvictionFeature,
+  discardHeld: safeEvictionFeature,
+  historySwitch: revisionsFeature,
+  historyUpkeep: revisionsFeature,
+  historyRestored: revisionsFeature,
+  purge: revisionsFeature,
+  adoptPurges: revisionsFeature,
+  compact: revisionsFeature,
+  program: revisionsFeature,
+  leaseOpen: revisionsFeature,
+  leaseDrain: revisionsFeature,
+  lockRegionSet: lockRegionsFeature,
+  lockRegionStep: lockRegionsFeature,
+  frontEndSet: lockRegionsFeature,
+};
+
+/** The same for the results that sessions keep. */
+const featureOfResult: Readonly<Record<CommandResult['kind'], string | null>> = {
+  applied: null,
+  refused: null,
+  txn: null,
+  lease: null,
+  notApplied: null,
+  error: null,
+  promoted: null,
+  updated: null,
+  declined: 'boundedCounter',
+  leaseOrder: splitFeature,
+  keyReused: idempotencyFeature,
+  program: revisionsFeature,
+  leaseAt: revisionsFeature,
+  compact: revisionsFeature,
+  // Only programs and lock-region commands are rejected, and they note their feature in the header first.
+  rejected: null,
+};
+
+/** Feature names, with repetitions. Null stands for something that needs no feature. */
+type Uses = Iterable<string | null>;
+
+/**
+ * The features that a version must have to read these records. The state headers list most of them, but not those of commands that
+ * are not applied yet, of values that lost a merge, or of idempotency keys.
+ */
+export function storedFeatures(storage: StorageReader): ReadonlySet<string> {
+  const used: Set<string> = new Set();
+  for (const name of usesOfStorage(storage)) if (name !== null) used.add(name);
+  return used;
+}
+
+function* usesOfStorage(storage: StorageReader): Uses {
+  for (const partition of storedHeaders(storage).keys()) {
+    // A restart discards a staged snapshot, but its header shows what the leader will send again.
+    for (const generation of [0, 1]) {
+      const header = storage.get(stateKeys(partitionId(partition), generation).header);
+      if (header !== undefined) yield* decodeHeader(header).features;
+    }
+    yield* usesOfState(storage, activeKeys(storage, partition));
+  }
+  // Applied entries count too, because a leader sends them to followers that lag.
+  for (const { value } of storage.scan({ from: 'l/', to: 'l0' })) {
+    const { kind, data } = decodeLogRecord(value);
+    if (kind === 'normal') for (const command of decodeBatch(data).commands) yield* usesOfCommand(command);
+  }
+  for (const { value } of storage.scan({ from: 'w/', to: 'w0' }))
+    for (const reader = new ByteReader(value); reader.remaining > 0;)
+      yield* usesOfCommand(decodeCommand(new ByteReader(decodePending(reader).command)));
+}
+
+/** `store/keys.ts` explains the letters. Values and their history are not read, because the header lists their features. */
+function* usesOfState(storage: StorageReader, keys: StateKeys): Uses {
+  if ([...storage.scan({ ...keys.range('I'), limit: 1 })].length > 0) yield idempotencyFeature;
+  const sessions = keys.range('c');
+  for (const { key, value } of storage.scan(sessions)) {
+    if (key.includes('/', sessions.from.length)) yield featureOfResult[decodeResult(value).kind];
+    else for (const [, { kind }] of decodeSession(value).results.entries()) yield featureOfResult[kind];
+  }
+  for (const { value } of storage.scan(keys.range('l')))
+    yield* usesOfTxn(decoded(preparedLayout, value).preparation.txn);
+  for (const { value } of storage.scan(keys.range('i'))) yield* usesOfId(decoded(decisionLayout, value).name.id);
+  for (const { value } of storage.scan(keys.range('u')))
+    yield* usesOfCommand(decodeCommand(new ByteReader(decoded(waitingLayout, value).command)));
+  for (const { value } of storage.scan(keys.range('g'))) yield* usesOfEntries(decodeEntryList(value));
+  for (const { value } of storage.scan(keys.range('w'))) yield* usesOfEntries([value]);
+  for (const { value } of storage.scan(keys.range('o'))) yield* decodeConflict(value).loser.parts.map(useOfPart);
+}
+
+function* usesOfCommand(command: Command): Uses {
+  yield featureOfCommand[command.kind];
+  if ('id' in command) yield* usesOfId(command.id);
+  if ('name' in command) yield* usesOfId(command.name.id);
+  if ('txn' in command) yield* usesOfTxn(command.txn);
+  if (command.kind === 'txn') yield* usesOfTxn(command);
+  if (command.kind === 'program' && setsFlags(command.steps)) yield flagsFeature;
+  if (command.kind === 'update') yield useOfPart(command.request);
+  if (command.kind === 'promote') yield useOfPart(command.write.op.body);
+  if (command.kind === 'remote') yield* usesOfEntries(command.entries);
+  if (command.kind === 'mergeValues' || command.kind === 'joinValues')
+    for (const { value } of command.values)
+      if (value !== null) yield* decodeValue(new ByteReader(value)).parts.map(useOfPart);
+}
+
+function* usesOfId({ idempotency, note }: CommandId): Uses {
+  if (idempotency !== undefined) yield idempotencyFeature;
+  if (note !== undefined) yield revisionsFeature;
+}
+
+function* usesOfTxn({ id, then, otherwise }: Pick<SpanningTxn, 'id' | 'then' | 'otherwise'>): Uses {
+  yield* usesOfId(id);
+  if ([...then, ...otherwise].some((one) => one.kind === 'set' && one.flags !== undefined)) yield flagsFeature;
+}
+
+function* usesOfEntries(entries: readonly Uint8Array[]): Uses {
+  for (const entry of entries) {
+    const { effects, whole } = decodeRegionEntry(entry);
+    if (whole !== undefined) yield abroadFeature;
+    for (const { op } of effects) yield useOfPart(op.body);
+  }
+}
+
+/** Takes a part of a value, an operation or a request. */
+function useOfPart({ type, flags }: { readonly type: string; readonly flags?: bigint | undefined }): string | null {
+  if (flags !== undefined) return flagsFeature;
+  return features.includes(type) ? type : null;
+}

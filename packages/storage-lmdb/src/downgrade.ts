@@ -1,0 +1,52 @@
+import { downgradeObstacles, storedFeatures, type StorageReader } from '@skerry/replica';
+import { decodeJournalBatch } from './journal/batch.ts';
+import { removeJournal } from './journal/carry-over.ts';
+import { FolderDisk } from './journal/disk.ts';
+import { readJournal } from './journal/journal.ts';
+import { Overlay } from './journal/overlay.ts';
+import { readJournalState } from './journal/state.ts';
+import { LmdbReader } from './lmdb-reader.ts';
+import { openFolder, type OpenFolder } from './open-folder.ts';
+import { tellingOfRoom } from './open-storage.ts';
+
+export type Downgrade =
+  /** Nothing was changed. Each obstacle names a feature that 0.2 cannot read. */
+  | { readonly kind: 'refused'; readonly obstacles: readonly string[] }
+  /** Version 0.2 opens the directory as it is, and 0.1 cannot. */
+  | { readonly kind: 'unchanged' }
+  /** The directory has format 7, which both 0.1 and 0.2 open. */
+  | { readonly kind: 'converted' };
+
+/**
+ * Prepares a stopped node's directory for version 0.2. A directory that uses no feature at all is converted for 0.1 as well: that is
+ * how a node returns to a 0.1 region that has rejected it. Throws as `openStorage` does.
+ */
+export async function downgradeFolder(folder: string): Promise<Downgrade> {
+  const [{ environment, unlock }, outcome] = await openFolder(
+    { folder, create: false },
+    async (opened) => [opened, await downgrade(opened)] as const,
+  );
+  await environment.close();
+  unlock();
+  return outcome;
+}
+
+async function downgrade(opened: OpenFolder): Promise<Downgrade> {
+  const used = storedFeatures(await readOnlyView(opened));
+  const obstacles = downgradeObstacles(used);
+  if (obstacles.length > 0) return { kind: 'refused', obstacles };
+  if (used.size > 0) return { kind: 'unchanged' };
+  await removeJournal(opened).catch(
+    tellingOfRoom(opened, 'for the contents of its journal and its uncompressed values'),
+  );
+  return { kind: 'converted' };
+}
+
+/** The journal over the database. Opening the storage would give the same records, but it rewrites the journal's tail. */
+async function readOnlyView({ folder, environment }: OpenFolder): Promise<StorageReader> {
+  const overlay = new Overlay();
+  const state = readJournalState(environment);
+  for (const { file, batches } of state === null ? [] : await readJournal(new FolderDisk(folder), state))
+    for (const content of batches) overlay.add(decodeJournalBatch(content), file);
+  return overlay.over(new LmdbReader(environment, () => {}, null));
+}
