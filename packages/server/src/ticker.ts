@@ -20,6 +20,8 @@ export class Ticker {
   #tickedMs: number | null = null;
   /** Planned at once. */
   #planned = 1;
+  /** When the timer of a rest is due; null: there is none, or it has fired. */
+  #dueMs: number | null = null;
   #calmTicks = 0;
 
   /** `restTicks`: in how many ticks the first one can come to something; 0: the node is at work. `onDue` is to {@link take} what is due. */
@@ -48,6 +50,7 @@ export class Ticker {
   }
 
   stop(): void {
+    this.#dueMs = null;
     this.#tickedMs = null;
     this.#calmTicks = 0;
     // One function clears both kinds.
@@ -57,6 +60,7 @@ export class Ticker {
 
   /** How many ticks are due now: of the timer itself, or before another event. */
   take(nowMs: number, byTimer: boolean): number {
+    if (byTimer) this.#dueMs = null;
     if (this.#tickedMs === null) return byTimer ? 1 : 0;
     const passed = Math.floor((nowMs + earlyMsMax - this.#tickedMs) / this.#tickMs);
     const count = Math.max(0, Math.min(passed, this.#planned));
@@ -78,7 +82,11 @@ export class Ticker {
       this.#tickedMs = nowMs;
     }
     this.#planned = ticks;
+    const dueMs = this.#tickedMs + ticks * this.#tickMs;
+    // Most events, such as the responses to a heartbeat, leave the time as it is.
+    if (this.#dueMs !== null && Math.abs(dueMs - this.#dueMs) < earlyMsMax) return;
+    this.#dueMs = dueMs;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(this.#onDue, Math.max(1, this.#tickedMs + ticks * this.#tickMs - nowMs));
+    this.#timer = setTimeout(this.#onDue, Math.max(1, dueMs - nowMs));
   }
 }
