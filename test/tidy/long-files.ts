@@ -1,4 +1,6 @@
 /** The files that may exceed the line limit, each with the reason why splitting it would make it harder to read. */
 export const longFiles: Readonly<Record<string, string>> = {
+  'packages/replica/src/partition.ts':
+    'One class wires the parts of a partition together and lists the order of its turn.',
   'packages/replica/src/replica.ts': 'One class wires the parts of a node together and lists the order of a turn.',
 };

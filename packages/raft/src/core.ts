@@ -136,7 +136,7 @@ export class RaftCore {
     // Without pre-votes, the term also rises in a node that is merely cut off.
     const failedTerms = preVote ? this.term - this.termLastLed : 0;
     const doublings = Math.min(Math.max(0, failedTerms - splitVotesMax), doublingsMax);
-    return Math.max(1, Math.floor(tickParts / (Math.max(1, forLinks) * 2 ** doublings))) / tickParts;
+    return Math.max(1, Math.floor(tickParts / (Math.max(1, forLinks) * (1 << doublings)))) / tickParts;
   }
 
   /** Leader: a majority was heard from within the last `electionTicksMin`. */

@@ -65,7 +65,7 @@ export function takeOutput(core: RaftCore): Output | null {
   return { persist, messages, messagesAfterPersist, committed, readStates, soft, config };
 }
 
-function outputDue(core: RaftCore): boolean {
+export function outputDue(core: RaftCore): boolean {
   return (
     core.messages.length > 0 ||
     core.messagesAfterPersist.length > 0 ||

@@ -63,6 +63,12 @@ export class Raft {
     return restTicks(this.#core);
   }
 
+  /** A leader sends its next heartbeat after at most `ticks`. An owner of many groups uses this to send their heartbeats together. */
+  heartbeatWithin(ticks: number): void {
+    const core = this.#core;
+    core.heartbeatElapsed = Math.max(core.heartbeatElapsed, core.settings.heartbeatTicks - ticks);
+  }
+
   /** How long a round trip to a majority takes. Election timeouts grow with it; the configured ones are minimums. */
   setRoundTrip(ticks: number): void {
     this.#core.roundTripTicks = ticks;

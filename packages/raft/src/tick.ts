@@ -1,5 +1,6 @@
 import type { RaftCore } from './core.ts';
 import { becomeFollower, campaign } from './election.ts';
+import { outputDue } from './output.ts';
 import { quorumReached } from './quorum.ts';
 import { broadcastHeartbeat, repeatForwarded } from './read-index.ts';
 import { standDown, tickTransfer } from './transfer.ts';
@@ -53,6 +54,7 @@ export function restTicks(core: RaftCore): number {
   // A node that hears nothing soon counts as finely as ever: when its timer runs out decides who is elected.
   const silentTicksMax = 2 * heartbeatTicks;
   if (core.reads.asked || core.reads.forwarded.size > 0 || core.log.persists.oldestTick !== null) return 0;
+  if (outputDue(core)) return 0;
   if (core.role === 'leader') {
     const silentTicks = core.ticks - quorumReached(core.config, core.contactOf);
     if (core.transferee !== null || core.reads.rounds.size > 0 || silentTicks > silentTicksMax) return 0;

@@ -45,7 +45,6 @@ const pruneEveryMs = 250;
 /** This node's part in one partition: joins raft with the state machine, the pending writes and the calls under way. */
 export class Partition implements OfflineCore {
   readonly id: PartitionId;
-  readonly raft: Raft;
   readonly pending: PendingWrites;
   readonly gates: Gates = new Gates();
   readonly clusterTime: ClusterTime;
@@ -74,6 +73,9 @@ export class Partition implements OfflineCore {
   isConfigDurable = true;
   /** Applied index whose state is durable: the log before it is not needed for a restart. */
   appliedDurable: number;
+  readonly #raft: Raft;
+  /** The node's tick up to which Raft has been ticked. */
+  #raftTick: number;
   readonly #reads: Reads;
   readonly #sender: SnapshotSender;
   readonly log: StoredLog;
@@ -89,13 +91,15 @@ export class Partition implements OfflineCore {
     this.turn = turn;
     this.clock = clock;
     this.#events = events;
+    turn.schedule.add(id);
     this.#committed = new Committed(turn);
     this.#sender = new SnapshotSender(turn, id, (to, ok) => this.raft.reportSnapshot(to, ok));
     const { generation, state, log, raft } = openGroup(turn, id, () => this.#sender.newest());
     this.#generation = generation;
     this.state = state;
     this.log = log;
-    this.raft = raft;
+    this.#raft = raft;
+    this.#raftTick = turn.schedule.ticks;
     this.config = state.header.config;
     this.clusterTime = new ClusterTime(state.header.clusterMs, turn.now.monoMs);
     this.appliedDurable = state.applied;
@@ -103,7 +107,7 @@ export class Partition implements OfflineCore {
     clock.observe(this.state.header.clock);
     this.pending = new PendingWrites(id, turn, (effect) => this.afterDisk(effect));
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
-    this.#reads = new Reads(this.raft);
+    this.#reads = new Reads(raft);
     this.proposals = new Proposals(this);
     this.writes = new Writes(this, {
       isEmpty: () => this.pending.count === 0,
@@ -131,22 +135,38 @@ export class Partition implements OfflineCore {
       if (this.state.header.context.has(held.write.op.dot)) this.pending.release(held.write.op.dot);
   }
 
+  /** Any use of Raft may produce output, so the next flush looks for it. */
+  get raft(): Raft {
+    this.turn.schedule.touch(this.id);
+    return this.#tickedRaft();
+  }
+
+  /** An idle partition skips the ticks in which Raft would do nothing. Raft gets them before its next use. */
+  #tickedRaft(): Raft {
+    for (const { ticks } = this.turn.schedule; this.#raftTick < ticks; this.#raftTick++) this.#raft.tick();
+    return this.#raft;
+  }
+
   get slice(): Slice {
     return { id: this.id, modulus: this.state.header.split.modulus || this.turn.slices.roots };
   }
 
   /** True if commands can be handed to a leader that is likely to commit them. */
   get canPropose(): boolean {
-    if (this.isLeader) return this.raft.quorumActive() && isMajorityConnected(this.turn, this.config);
+    if (this.isLeader) return this.#tickedRaft().quorumActive() && isMajorityConnected(this.turn, this.config);
     return this.leader !== null && this.turn.connected.has(this.leader);
   }
 
   /** Runs `serve` once this node has applied all that was committed when this was called (linearizable read). */
   linearize(read: WaitingRead): void {
     this.#reads.add(read);
+    this.turn.schedule.wake(this.id);
   }
 
   receive(from: NodeId, message: PartitionMessage): void {
+    // Raft's output and the links decide for themselves, because most of their messages are heartbeats.
+    if (message.kind !== 'raft' && message.kind !== 'raftOf' && message.kind !== 'relay')
+      this.turn.schedule.wake(this.id);
     switch (message.kind) {
       case 'raft':
       case 'raftOf': {
@@ -202,10 +222,13 @@ export class Partition implements OfflineCore {
     if (reset && node === this.leader) this.raft.leaderLost();
   }
 
-  /** `count` ticks of raft's, of which all but the last come to nothing; see {@link restTicks}. */
-  tick(count: number): void {
-    this.raft.setRoundTrip(this.turn.roundTrips.toMajorityMs(this.config) / this.turn.options.timing.tickMs);
-    for (let i = 0; i < count; i++) this.raft.tick();
+  /** Brings Raft up to the node's tick, and runs the periodic checks if they are due. */
+  tick(): void {
+    const { raft } = this;
+    const { schedule, slices, roundTrips, options } = this.turn;
+    // A placeholder must leave the storage alone, because a split is building the real partition there.
+    if (!schedule.isUpkeepDue(this.id) || !slices.has(this.id)) return;
+    raft.setRoundTrip(roundTrips.toMajorityMs(this.config) / options.timing.tickMs);
     this.#reads.tick();
     this.#pruneIfDue();
     this.writes.tick();
@@ -219,17 +242,26 @@ export class Partition implements OfflineCore {
       this.membership.reconcile();
     } else this.membership.takeOver();
     this.#compactIfDue();
+    schedule.upkeepDone(this.id, this.#ticksToUpkeep());
+  }
+
+  /** Lease expiry, the timers of replication between regions and a takeover cannot wait for the regular upkeep. */
+  #ticksToUpkeep(): number {
+    const { schedule, options } = this.turn;
+    if (!this.isLeader) return this.membership.isTakingOver ? 1 : Number.POSITIVE_INFINITY;
+    const ticks = Math.floor((this.state.leases.noneDueBeforeMs - this.proposals.clusterMs()) / options.timing.tickMs);
+    return this.state.header.regions.size === 0 ? ticks : Math.min(ticks, schedule.ticksToHeartbeat);
   }
 
   get isAtWork(): boolean {
     const waiting = this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#sender.activeCount;
     if (waiting > 0 || this.isBehind || this.proposals.isWaiting || this.division.isAtWork) return true;
-    return this.receiver.isClearing || this.links.exchange.isRunning || !this.state.isSettled;
+    return this.receiver.isClearing || this.links.isAtWork || !this.state.isSettled;
   }
 
   /** In how many ticks this partition can have something to do if nothing happens before; 0: it is at work. */
   restTicks(): number {
-    return this.isAtWork ? 0 : this.raft.restTicks();
+    return this.turn.schedule.isAwake(this.id) && this.isAtWork ? 0 : this.#raft.restTicks();
   }
 
   /** False while a batch hangs in the disk: the node must not lead, as its followers would wait for it for ever. */
@@ -247,8 +279,16 @@ export class Partition implements OfflineCore {
     return target !== null && this.raft.transferLeadership(target);
   }
 
-  /** Carries out all that the events of the turn led to, in this order. */
+  /** Carries out all that the events of the turn led to. */
   flush(): void {
+    const { schedule } = this.turn;
+    // Heartbeats and their responses need only this step. Any other output of Raft wakes the partition.
+    if (!schedule.isAwake(this.id)) this.#takeOutput();
+    if (schedule.isAwake(this.id)) this.#flushParts();
+    if (this.isLeader) this.#raft.heartbeatWithin(schedule.ticksToHeartbeat);
+  }
+
+  #flushParts(): void {
     // 1. What clients wrote here without a quorum becomes one record of the turn's batch.
     this.pending.flush();
     // 2. Such writes that are on the disk go to the leader, before the consistent ones: some of those waited for them.
@@ -280,6 +320,7 @@ export class Partition implements OfflineCore {
   }
 
   durable(effect: AfterDisk): void {
+    this.turn.schedule.wake(this.id);
     carryOut(this, effect);
   }
 
@@ -292,14 +333,23 @@ export class Partition implements OfflineCore {
   /** What raft wants written and sent goes first: it takes little, and others wait for it. */
   #drain(): void {
     do {
-      for (let output = this.raft.takeOutput(); output !== null; output = this.raft.takeOutput()) this.#handOut(output);
+      this.#takeOutput();
       // Raft hands out more once what it has handed out is applied.
     } while (this.#applyCommitted());
     // The half that goes may have been written elsewhere since.
     this.#reads.serve(this.state.applied - (this.division.isDue ? 1 : 0), this.turn.hasTime);
   }
 
+  #takeOutput(): void {
+    const { raft } = this;
+    for (let output = raft.takeOutput(); output !== null; output = raft.takeOutput()) this.#handOut(output);
+  }
+
   #handOut(output: Output): void {
+    const { schedule } = this.turn;
+    const isChange = output.persist !== null || output.committed.length > 0 || output.config !== null;
+    if (output.soft !== null || (isChange && this.isLeader)) schedule.alert(this.id);
+    else if (isChange || output.readStates.length > 0) schedule.wake(this.id);
     if (output.persist !== null) {
       const { id, hardState, entries, snapshot } = output.persist;
       if (snapshot !== null) this.#install(snapshot);
@@ -404,6 +454,7 @@ export class Partition implements OfflineCore {
   /** Asks to leave the group, again and again until {@link PartitionEvents.onLetGo}. What clients wait for here comes first. */
   leave(leader: NodeId | null): void {
     if (this.pending.count + this.writes.waitingCount + this.#sender.activeCount > 0) return;
+    this.turn.schedule.wake(this.id);
     if (this.receiver.tidy()) this.departure.ask(leader);
   }
 

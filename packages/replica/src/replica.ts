@@ -1,4 +1,4 @@
-import type { Latency, NodeId, PartitionId, RegionId, ReplicaId } from '@skerry/base';
+import { assert, type Latency, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
 import { Growth } from './admin/growth.ts';
@@ -23,7 +23,6 @@ import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, ReplicaOptions, RequestHandle, Seen } from './turn/replica-api.ts';
 import type { ClientRequest, NodeStatus, RegionStatus } from '@skerry/api';
 import { leasedKeys } from './admin/eviction-preview.ts';
-import { rotated } from './turn/rotated.ts';
 import { startRecording, type OpenRecording } from './stored-values.ts';
 import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
@@ -68,7 +67,9 @@ export class Replica {
   #stampsAhead = 0;
   #conflictsDropped = 0;
   readonly #underWay: { readonly id: number; readonly sinceMs: number }[] = [];
-  #flushes = 0;
+  #isStorageHealthy = true;
+  /** The other partitions were last woken for this history setting of partition 0. */
+  #historyGeneration = 0;
   readonly #saves: SaveSchedule;
   #lastDurableMs = 0;
 
@@ -152,6 +153,7 @@ export class Replica {
         this.#transactions.applied(partition, batch);
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
+        if (partition.id === 0) this.#announceHistory();
         this.#regions.applied();
         this.#stampsAhead += batch.stampsAhead;
         for (const conflict of batch.conflicts) countConflict(this.#conflicts, conflict);
@@ -173,6 +175,12 @@ export class Replica {
       onTopology: () => this.#admin.topologyChanged(),
     };
     return new Partition({ id, turn: this.#turn, clock: this.#clock, events });
+  }
+
+  #announceHistory(): void {
+    const { generation } = this.#turn.regionHistory();
+    if (generation !== this.#historyGeneration) this.#turn.schedule.alertAll();
+    this.#historyGeneration = generation;
   }
 
   #onSplit(half: Partition, whole: PartitionId): void {
@@ -245,6 +253,7 @@ export class Replica {
     this.#turn.featuresOf.set(node, features);
     this.#turn.historyDefault.peerUp(features);
     this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
+    this.#turn.schedule.alertAll();
     for (const partition of this.#partitions) partition.peerUp(node);
     this.#places.peerUp();
     this.#turn.epoch.announce(this.#admin.members);
@@ -257,6 +266,7 @@ export class Replica {
     if (!this.#turn.connected.delete(node)) return;
     this.#turn.featuresOf.delete(node);
     this.#turn.roundTrips.peerDown(node);
+    this.#turn.schedule.alertAll();
     for (const partition of this.#partitions) partition.peerDown(node, reset);
     this.#router.subRequests.peerDown(node);
   }
@@ -282,11 +292,13 @@ export class Replica {
 
   regionUp(region: RegionId, now: Now): void {
     this.#turn.now = now;
+    this.#turn.schedule.alertAll();
     for (const { links } of this.#partitions) links.regionUp(region);
   }
 
   regionDown(region: RegionId, now: Now): void {
     this.#turn.now = now;
+    this.#turn.schedule.alertAll();
     for (const { links } of this.#partitions) links.regionDown(region);
   }
 
@@ -336,6 +348,14 @@ export class Replica {
     return this.#partitions;
   }
 
+  /** Tests call this after a flush. It fails if code gave a partition work without waking it. */
+  assertNoMissedWakeUp(): void {
+    const { schedule, slices, options } = this.#turn;
+    for (const { id, isAtWork } of this.#partitions)
+      if (isAtWork && slices.has(id))
+        assert(schedule.isAwake(id), 'a partition with work is awake', { node: options.node, partition: id });
+  }
+
   /**
    * In how many ticks this node can have something to do if nothing happens before; 0: it is at work. An owner may rest for so
    * long and hand them in at once, `tick(now, count)`: when the last of them is due, or those that are due before whatever
@@ -344,11 +364,14 @@ export class Replica {
   restTicks(): number {
     if (this.#router.openCount + this.#voters.openCount > 0 || this.#underWay.length > 0) return 0;
     if (this.#turn.hasDeadlines || this.#turn.store.deferredCount > 0 || this.#turn.storageFull) return 0;
-    let ticks = this.#gossipMembership.restTicks();
-    for (const partition of this.#partitions)
-      if (!this.#places.isAtRest(partition)) ticks = Math.min(ticks, partition.restTicks());
-    return ticks;
+    return Math.min(this.#gossipMembership.restTicks(), this.#turn.schedule.restTicks());
   }
+
+  readonly #restTicksOf = (id: PartitionId): number => {
+    const partition = this.#partitions[id] as Partition;
+    const ticks = partition.restTicks();
+    return ticks === 0 && this.#places.isAtRest(partition) ? Number.POSITIVE_INFINITY : ticks;
+  };
 
   /**
    * Once per `timing.tickMs`, or seldom as {@link restTicks} allows; after a pause of the process, once, not once per missed
@@ -356,16 +379,11 @@ export class Replica {
    */
   tick(now: Now, count = 1): void {
     this.#turn.now = now;
-    const oldest = this.#underWay[0];
-    const isStalled =
-      oldest !== undefined &&
-      now.monoMs - Math.max(oldest.sinceMs, this.#lastDurableMs) > this.#turn.options.timing.storageStallMs;
-    for (const partition of this.#partitions) {
-      // The half that it will be is being put together in its place.
-      if (!this.#turn.slices.has(partition.id)) continue;
-      partition.setStorageHealthy(!isStalled || this.#turn.storageFull);
-      partition.tick(count);
-    }
+    const { schedule } = this.#turn;
+    this.#checkStorage();
+    schedule.ticks += count;
+    for (let id = 0; id < this.#partitions.length; id++)
+      if (schedule.isTickDue(id as PartitionId)) (this.#partitions[id] as Partition).tick();
     this.#turn.clocks.tick();
     this.#turn.runDeadlines();
     this.#admin.tick();
@@ -380,6 +398,16 @@ export class Replica {
     this.#voters.tick();
     this.#watches.tick();
     this.#router.subRequests.tick();
+  }
+
+  #checkStorage(): void {
+    const { now, options, storageFull } = this.#turn;
+    const oldest = this.#underWay[0];
+    const stalledMs = oldest === undefined ? 0 : now.monoMs - Math.max(oldest.sinceMs, this.#lastDurableMs);
+    const isHealthy = stalledMs <= options.timing.storageStallMs || storageFull;
+    if (isHealthy && this.#isStorageHealthy) return;
+    this.#isStorageHealthy = isHealthy;
+    for (const partition of this.#partitions) partition.setStorageHealthy(isHealthy);
   }
 
   /** Batch `id` and all before it are durable. */
@@ -410,13 +438,13 @@ export class Replica {
 
   /** Work was left over, for a turn that comes after whatever waits now. */
   get isBehind(): boolean {
+    for (const id of this.#turn.schedule.active) if ((this.#partitions[id] as Partition).isBehind) return true;
     return (
       this.#router.isBehind ||
       this.#voters.isBehind ||
       this.#lists.isBehind ||
       this.#historyReads.isBehind ||
-      this.#watches.isBehind ||
-      this.#partitions.some(({ isBehind }) => isBehind)
+      this.#watches.isBehind
     );
   }
 
@@ -427,14 +455,14 @@ export class Replica {
   flush(now: Now, hasTime: () => boolean = () => true): Effects | null {
     this.#turn.now = now;
     this.#turn.hasTime = hasTime;
-    const { store } = this.#turn;
+    const { store, schedule } = this.#turn;
     this.#turn.hasApplied = false;
     this.#turn.hasSentState = false;
     this.#voters.begin();
     this.#router.flush();
     if (this.#quorumless.flush() && this.#turn.slices.isSplit) this.#regions.applied();
     this.#transactions.begin();
-    for (const partition of rotated(this.#partitions, ++this.#flushes)) partition.flush();
+    for (const id of schedule.active) (this.#partitions[id] as Partition).flush();
     for (const { id } of this.#transactions.passOn()) this.#partitions[id]?.flush();
     this.#splits.flush();
     this.#voters.applied();
@@ -451,6 +479,7 @@ export class Replica {
     if (directory !== null) this.#regions.setMembers(directory);
     const link = this.#turn.link.take();
     const regions = this.#regions.take();
+    schedule.settle(this.#restTicksOf);
     const effects = { batch, messages, answers, parked: this.#voters.takeParked(), directory, link, regions };
     return isNothing(effects) ? null : effects;
   }
@@ -543,7 +572,9 @@ export class Replica {
     this.#saves.saved(this.#turn.now.monoMs);
     for (const { state } of this.#partitions) state.save();
     this.#turn.store.promoteDeferred();
-    for (const partition of this.#partitions)
-      partition.afterDisk({ kind: 'stateSaved', applied: partition.state.applied });
+    for (const partition of this.#partitions) {
+      const { applied } = partition.state;
+      if (applied > partition.appliedDurable) partition.afterDisk({ kind: 'stateSaved', applied });
+    }
   }
 }

@@ -266,6 +266,7 @@ export class Machine {
     let piecesLeft = this.#turns++ % 4;
     const flushed = this.#process(() => this.replica?.flush(this.now, () => piecesLeft-- > 0) ?? null);
     if (flushed === null) return;
+    this.replica?.assertNoMissedWakeUp();
     if (this.replica?.isBehind === true) this.#scheduleTurn();
     const { came: effects } = flushed;
     this.#restTicks = this.replica?.restTicks() ?? 0;

@@ -88,5 +88,6 @@ export class Division {
     this.#copy?.stop();
     this.#copy = null;
     this.#sweep = new Sweep(this.#partition.state);
+    this.#partition.turn.schedule.wake(this.#partition.id);
   }
 }

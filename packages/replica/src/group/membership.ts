@@ -77,6 +77,12 @@ export class Membership {
   setWanted(wanted: readonly MemberRecord[], holders: readonly NodeId[] | null = null): void {
     this.#wanted = wanted;
     this.#holders = holders;
+    this.#partition.turn.schedule.alert(this.#partition.id);
+  }
+
+  /** True while {@link takeOver} waits for this member's turn. */
+  get isTakingOver(): boolean {
+    return this.#strangerSinceMs !== null;
   }
 
   /** What the node is to be in this group; null: nothing. */

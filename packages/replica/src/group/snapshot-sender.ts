@@ -52,6 +52,7 @@ export class SnapshotSender {
     }
     const { keys, meta } = found;
     this.#prefix = keys.from;
+    this.#turn.schedule.wake(this.#partition);
     this.#transfers.set(to, {
       id: this.#nextId++,
       term,

@@ -134,6 +134,7 @@ const noneHeld: readonly Held[] = [];
 /** The pending writes of one partition: durable records, all of them indexed in memory (their number is limited). */
 export class PendingWrites {
   readonly #keys: PendingKeys;
+  readonly #partition: PartitionId;
   readonly #turn: Turn;
   readonly #afterDisk: AfterDisk;
   /** By replica and sequence; of each replica in the order in which they came. */
@@ -154,6 +155,7 @@ export class PendingWrites {
 
   constructor(partition: PartitionId, turn: Turn, afterDisk: AfterDisk) {
     this.#keys = pendingKeys(partition);
+    this.#partition = partition;
     this.#turn = turn;
     this.#afterDisk = afterDisk;
     const found: Held[] = [];
@@ -301,6 +303,7 @@ export class PendingWrites {
     const heldSinceMs = this.#turn.now.monoMs;
     const held = new Held(pending, { pack, start, end: writer.length, durable: false, heldSinceMs });
     writes.push(held);
+    this.#turn.schedule.wake(this.#partition);
     this.#index(held);
     return held;
   }

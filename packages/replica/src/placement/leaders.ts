@@ -16,6 +16,7 @@ export interface LedGroup {
  * stops hands over what it leads in a fifth of this time, and gets nothing back.
  */
 const calmMs = 5_000;
+const lookEveryMs = 250;
 
 /** Leaders have more to do than others. So one that leads two partitions more than another holder of one of them hands that over. */
 export class Leaders {
@@ -26,6 +27,7 @@ export class Leaders {
   readonly #places: Places;
   #seen = '';
   #sinceMs = 0;
+  #lookedMs = Number.NEGATIVE_INFINITY;
 
   constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
     this.#turn = turn;
@@ -36,7 +38,9 @@ export class Leaders {
 
   tick(): void {
     const { now, connected, peersFull, options } = this.#turn;
-    if (this.#places.table === null || !this.#partitions.some(({ isLeader }) => isLeader)) return;
+    if (this.#places.table === null || now.monoMs - this.#lookedMs < lookEveryMs) return;
+    this.#lookedMs = now.monoMs;
+    if (!this.#partitions.some(({ isLeader }) => isLeader)) return;
     const seen = this.#partitions.map(({ id }) => this.#places.leaderOf(id)).join();
     if (seen !== this.#seen) {
       this.#seen = seen;

@@ -99,10 +99,11 @@ export class Places {
   }
 
   /** There is nothing to do for it: the node has nothing of it, and is not to. */
-  isAtRest({ id, isHere, membership, isAtWork }: Partition): boolean {
-    const isWanted = membership.wantedAs(this.#turn.options.node) !== null;
-    if (!this.#turn.slices.has(id)) return true;
-    return this.isAway(id) && !isHere && !isWanted && !isAtWork;
+  isAtRest(partition: Partition): boolean {
+    const { slices, options } = this.#turn;
+    if (!slices.has(partition.id)) return true;
+    if (!this.isAway(partition.id) || partition.isHere) return false;
+    return partition.membership.wantedAs(options.node) === null && !partition.isAtWork;
   }
 
   /** The partitions whose groups this node is in, or is about to join. */

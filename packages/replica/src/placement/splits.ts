@@ -55,7 +55,10 @@ export class Splits {
 
   /** After the partitions have done their work of a turn: those whose split is due go on with it. */
   flush(): void {
-    for (const whole of this.#parts.partitions) {
+    const { schedule } = this.#turn;
+    for (const id of schedule.active) {
+      if (!schedule.isAwake(id)) continue;
+      const whole = this.#parts.partitions[id] as Partition;
       const { division } = whole;
       if (!division.isDue) continue;
       do division.step();

@@ -20,10 +20,14 @@ export class Heard {
   readonly #byRegion: Map<RegionId, Told> = new Map();
   /** When an entry was first known of that is not applied yet, by origin. */
   readonly #behind: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
-  #nowMs = 0;
+  readonly #turn: { readonly now: Now };
 
-  heartbeat(from: RegionId, heartbeat: Heartbeat, now: Now): void {
-    this.#nowMs = now.monoMs;
+  constructor(turn: { readonly now: Now }) {
+    this.#turn = turn;
+  }
+
+  heartbeat(from: RegionId, heartbeat: Heartbeat): void {
+    const { now } = this.#turn;
     const known = this.#byRegion.get(from);
     const positions = new Map(heartbeat.positions.map(({ origin, applied }) => [origin, applied] as const));
     this.#byRegion.set(from, {
@@ -41,10 +45,6 @@ export class Heard {
     }
   }
 
-  tick(now: Now): void {
-    this.#nowMs = now.monoMs;
-  }
-
   of(region: RegionId): Told | null {
     return this.#byRegion.get(region) ?? null;
   }
@@ -58,7 +58,7 @@ export class Heard {
   }
 
   isFresh(region: RegionId): boolean {
-    return this.#nowMs - this.lastMs(region) <= freshMs;
+    return this.#turn.now.monoMs - this.lastMs(region) <= freshMs;
   }
 
   /** Every origin that any region told of. */
@@ -92,6 +92,6 @@ export class Heard {
     if (marks === undefined) return 0;
     while (marks.length > 0 && (marks[0] as { head: number }).head <= applied) marks.shift();
     const oldest = marks[0];
-    return oldest === undefined ? 0 : this.#nowMs - oldest.sinceMs;
+    return oldest === undefined ? 0 : this.#turn.now.monoMs - oldest.sinceMs;
   }
 }

@@ -81,6 +81,12 @@ export class LogReceiver {
     this.#send = send;
   }
 
+  /** True while entries wait to be proposed or acknowledged. */
+  get isWaiting(): boolean {
+    for (const { waiting, pullDue } of this.#sources.values()) if (waiting.length > 0 || pullDue) return true;
+    return false;
+  }
+
   clear(): void {
     const { turn } = this.#partition;
     if (turn.options.linkHasLog) {
@@ -260,6 +266,7 @@ export class LogReceiver {
 
   /** Proposes what came and acknowledges it now and then, unless so little came so soon after the last time that more may join it. */
   flush(isAwaited: boolean): void {
+    if (this.#sources.size === 0) return;
     const { monoMs } = this.#partition.turn.now;
     const sources = [...this.#sources.values()];
     const count = sources.reduce((most, { waiting }) => Math.max(most, waiting.length), 0);

@@ -44,6 +44,14 @@ export class LogSender {
     outlet.pulledMs = monoMs;
   }
 
+  /** True while entries wait for their batch, or for room in a window that all partitions share. */
+  get isWaiting(): boolean {
+    const { origins } = this.#partition.state.header;
+    for (const outlets of this.#byRegion.values())
+      for (const [origin, { next }] of outlets) if (next <= (origins.get(origin)?.applied ?? 0)) return true;
+    return false;
+  }
+
   /** Sends what has been added to the logs, as far as the windows allow. */
   flush(isAwaited: boolean): void {
     const { state, turn } = this.#partition;

@@ -33,7 +33,7 @@ const publishBytes = 256 * 1_024;
 
 /** One partition's dealings with its counterparts in the other regions. The leader acts; the others only listen. */
 export class RegionLinks {
-  readonly heard: Heard = new Heard();
+  readonly heard: Heard;
   readonly logReceiver: LogReceiver;
   readonly exchange: Exchange;
   readonly agreements: Agreements;
@@ -59,6 +59,7 @@ export class RegionLinks {
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
+    this.heard = new Heard(partition.turn);
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
     this.logReceiver = new LogReceiver(partition, this.heard, send);
     this.exchange = new Exchange(partition, {
@@ -121,6 +122,7 @@ export class RegionLinks {
 
   /** A frame for the leader of this partition; others get copies of heartbeats. */
   receive(from: RegionId, frame: Uint8Array): void {
+    this.#wake();
     let message: LinkMessage;
     try {
       message = decodeLinkFrame(frame);
@@ -176,18 +178,19 @@ export class RegionLinks {
   }
 
   batch(batch: LogBatch): void {
+    this.#wake();
     if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition)) this.logReceiver.batch(batch);
   }
 
   published(origin: ReplicaId, last: number): void {
     if (origin !== this.#partition.state.header.origin) return;
+    this.#wake();
     this.#published = Math.max(this.#published, last);
     this.#publishedMs = this.#partition.turn.now.monoMs;
   }
 
   tick(): void {
     const { isLeader, turn } = this.#partition;
-    this.heard.tick(turn.now);
     this.outbound.tick();
     if (!isLeader) return;
     const { monoMs } = turn.now;
@@ -218,6 +221,19 @@ export class RegionLinks {
   /** A call waits for this partition's replication, so latency now matters more than the size of batches. */
   hurry(): void {
     this.#hurryUntilMs = this.#partition.turn.now.monoMs + hurryMs;
+    this.#wake();
+  }
+
+  /** True while a later turn may have something to propose or send, even if nothing arrives. */
+  get isAtWork(): boolean {
+    if (!this.#partition.isLeader) return false;
+    return this.#isAwaited || this.exchange.isRunning || this.logReceiver.isWaiting || this.#logSender.isWaiting;
+  }
+
+  /** Followers only take note of what other regions say. */
+  #wake(): void {
+    const { id, isLeader, turn } = this.#partition;
+    if (isLeader) turn.schedule.wake(id);
   }
 
   get #isAwaited(): boolean {
@@ -292,9 +308,9 @@ export class RegionLinks {
   }
 
   #onHeartbeat(from: RegionId, message: Extract<LinkMessage, { kind: 'heartbeat' }>, frame: Uint8Array): void {
-    const { state, isLeader, turn, id } = this.#partition;
+    const { state, isLeader, id } = this.#partition;
     if (state.regions.isOut(from)) this.heard.forget(from);
-    else this.heard.heartbeat(from, message, turn.now);
+    else this.heard.heartbeat(from, message);
     if (!isLeader) return;
     this.#tellFollowers(from, frame);
     const record = state.header.regions.get(from);

@@ -420,10 +420,9 @@ export class World {
     }
     if (this.#nowMs % defaultTiming.tickMs === 0) replica.tick(now);
     let left = this.piecesPerTurn;
-    this.deliver(
-      machine.name,
-      replica.flush(now, () => --left > 0),
-    );
+    const effects = replica.flush(now, () => --left > 0);
+    replica.assertNoMissedWakeUp();
+    this.deliver(machine.name, effects);
   }
 
   /** Carries out what a flush of that node came to. */

@@ -55,17 +55,28 @@ export class Arriving {
   }
 
   flush(): void {
-    const news = this.#partitions.flatMap(({ state }) => state.regions.arrivals.takeNews());
-    for (const whole of news) this.#look(whole);
-    const { monoMs } = (this.#partitions[0] as Participant).turn.now;
+    const { schedule, now } = (this.#partitions[0] as Participant).turn;
+    const { monoMs } = now;
+    // A partition stays awake while it keeps a part.
+    for (const id of schedule.active) {
+      if (!schedule.isAwake(id)) continue;
+      for (const whole of (this.#partitions[id] as Participant).state.regions.arrivals.takeNews()) this.#look(whole);
+    }
     if (monoMs - this.#lookedMs < lookEveryMs && this.#waiting.size === 0) return;
     const isDue = monoMs - this.#lookedMs >= lookEveryMs;
     if (isDue) this.#lookedMs = monoMs;
-    for (const partition of this.#partitions) {
-      if (!partition.isLeader || partition.state.regions.arrivals.isEmpty) this.#waiting.delete(partition.id);
-      else if (isDue) for (const whole of partition.state.regions.arrivals.first()) this.#try(partition, whole);
+    for (const id of this.#waiting.keys()) if (!this.#leadsArrivals(id)) this.#waiting.delete(id);
+    for (const id of schedule.active) {
+      if (!schedule.isAwake(id) || !this.#leadsArrivals(id)) continue;
+      const partition = this.#partitions[id] as Participant;
+      if (isDue) for (const whole of partition.state.regions.arrivals.first()) this.#try(partition, whole);
       else this.#tryAgain(partition);
     }
+  }
+
+  #leadsArrivals(id: PartitionId): boolean {
+    const { isLeader, state } = this.#partitions[id] as Participant;
+    return isLeader && !state.regions.arrivals.isEmpty;
   }
 
   get #slices(): Slices {

@@ -83,7 +83,8 @@ export class Passing {
 
   /** Says what is to be said. Answers the partitions that have something new to propose because of that. */
   flush(): Iterable<PartitionCore> {
-    for (const partition of this.#partitions) this.#pass(partition);
+    const { schedule } = (this.#partitions[0] as PartitionCore).turn;
+    for (const id of schedule.active) if (schedule.isAwake(id)) this.#pass(this.#partitions[id] as PartitionCore);
     const told = this.#told;
     if (told.size > 0) this.#told = new Set();
     return told;

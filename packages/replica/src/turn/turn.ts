@@ -14,6 +14,7 @@ import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { Restored } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
+import { Schedule } from './schedule.ts';
 import { Slices } from './slices.ts';
 
 /** Who carries out effects that had to wait for the disk; `after-disk.ts` lists them. */
@@ -35,6 +36,7 @@ export class Turn {
   readonly options: ReplicaOptions;
   readonly store: StagedStore;
   readonly slices: Slices;
+  readonly schedule: Schedule;
   readonly restored: Restored;
   readonly epoch: Epoch;
   readonly knownFeatures: KnownFeatures;
@@ -97,6 +99,7 @@ export class Turn {
     this.options = options;
     this.store = store;
     this.slices = new Slices(options.partitionCount, store);
+    this.schedule = new Schedule(options.timing);
     this.restored = new Restored(options.replica, store);
     this.knownFeatures = new KnownFeatures(store);
     this.historyDefault = new HistoryDefault(options, store);

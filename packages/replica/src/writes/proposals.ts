@@ -36,6 +36,8 @@ const expireEveryMs = 1_000;
 /** One command ends a limited number of records. While more are due, the next follows after this pause, which is left to clients. */
 const expireBacklogPauseMs = 20;
 const expirePostponedMsMax = 60_000;
+/** While the state does not change, one scan for expired records covers this much time. */
+const expireLookAheadMs = 60_000;
 
 /** The leader's side of writing: packs the commands of a turn into as few log entries as the limits allow. */
 export class Proposals implements ProposalQueue {
@@ -49,6 +51,8 @@ export class Proposals implements ProposalQueue {
   #backlogAtMs: number | null = null;
   /** Since when an `expire` command has been waiting for a moment at which no lease is due. */
   #postponedMs: number | null = null;
+  /** In the state at index `applied`, nothing expires up to the cluster time `untilMs`. */
+  #unexpired = { applied: -1, untilMs: 0 };
   #outboxOperations = 0;
   readonly #gathering = new Gathering();
   readonly #lostLeases: LostLeases;
@@ -279,7 +283,7 @@ export class Proposals implements ProposalQueue {
     if (!leaseDue && !backlogDue && sinceMs < expireEveryMs) return;
     this.#lastExpireMs = turn.now.monoMs;
     this.#backlogAtMs = null;
-    if (!leaseDue && !this.#isAnythingOver(this.clusterMs())) return;
+    if (!leaseDue && !this.#isExpireDue(this.clusterMs())) return;
     const expire = { kind: 'expire', retention: this.#retention() } as const;
     if (state.header.regions.size > 0) return this.#expireReplicated(expire);
     if (!leaseDue || !this.#leaseEnds.begin(this.clusterMs())) this.proposeOwn(expire);
@@ -313,6 +317,15 @@ export class Proposals implements ProposalQueue {
       ledgerAgeMs: limits.ledgerAgeMs,
       tombstoneKeepMs: timing.tombstoneKeepMs,
     };
+  }
+
+  /** As {@link #isAnythingOver}, which scans the storage, but an idle partition scans only once in a while. */
+  #isExpireDue(clusterMs: number): boolean {
+    const { applied } = this.#partition.state;
+    if (applied !== this.#unexpired.applied) this.#unexpired = { applied, untilMs: Number.NEGATIVE_INFINITY };
+    else if (clusterMs > this.#unexpired.untilMs && !this.#isAnythingOver(clusterMs + expireLookAheadMs))
+      this.#unexpired.untilMs = clusterMs + expireLookAheadMs;
+    return clusterMs > this.#unexpired.untilMs && this.#isAnythingOver(clusterMs);
   }
 
   #isAnythingOver(clusterMs: number): boolean {
@@ -362,6 +375,7 @@ export class Proposals implements ProposalQueue {
       decodes,
     };
     this.#outboxBytes += item.command.length;
+    this.#partition.turn.schedule.wake(this.#partition.id);
     if (this.#leaseEnds.holdsBack(item.command, head?.kind)) {
       this.#heldBack.push(item);
       return true;

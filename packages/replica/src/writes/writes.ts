@@ -81,6 +81,7 @@ export class Writes {
         fencing: false,
       };
       this.#waiting.add(write);
+      this.#partition.turn.schedule.wake(this.#partition.id);
       if (this.#held.isEmpty()) this.#release(write);
       else this.#gate(write, keys);
     } else {

@@ -214,4 +214,9 @@ export class Leases {
     }
     return clusterMs >= this.#nextExpiryMs;
   }
+
+  /** {@link isAnyDue} is false before this cluster time, unless the leases change. */
+  get noneDueBeforeMs(): number {
+    return this.#nextExpiryMs ?? 0;
+  }
 }

@@ -1,0 +1,90 @@
+import type { Operation } from '@skerry/api';
+import { expect, test, vi } from 'vitest';
+import type { Partition } from '../partition.ts';
+import { get, set, valueOf, World } from '../testing/world.ts';
+
+const partitionCount = 12;
+
+/** A region whose elections and first entries are over. */
+function idleWorld(count = partitionCount): World {
+  const world = new World({ partitionCount: count });
+  for (let partition = 0; partition < count; partition++) world.awaitLeader(partition);
+  world.run(1_500);
+  return world;
+}
+
+/** Counts how often the parts of each replica are flushed and ticked, and returns the largest count for each partition. */
+function countVisits(world: World, run: () => void): number[] {
+  const spies = world.names.map((name) =>
+    world
+      .replica(name)
+      .partitionsForTests.map(({ promotions }) => [vi.spyOn(promotions, 'pump'), vi.spyOn(promotions, 'tick')]),
+  );
+  run();
+  return Array.from({ length: partitionCount }, (_, id) =>
+    Math.max(...spies.flatMap((ofNode) => ofNode[id]?.map(({ mock }) => mock.calls.length) ?? [])),
+  );
+}
+
+test('the heartbeats of all partitions that a node leads share one frame per peer', () => {
+  const world = idleWorld();
+  const frames = vi.spyOn(world, 'delayMs');
+  world.run(1_000);
+  // In each direction between two nodes: 20 heartbeats and one clock request, and the responses.
+  expect(frames.mock.calls.length).toBeLessThanOrEqual(6 * 2 * 21);
+});
+
+test('the leader of an idle partition is heard every 50 ms', () => {
+  const world = idleWorld();
+  for (let ms = 0; ms < 500; ms++) {
+    world.step();
+    for (const name of world.names)
+      for (const { staleness } of world.replica(name).partitionsForTests) expect(staleness.ms).toBeLessThanOrEqual(50);
+  }
+});
+
+test('the parts of an idle partition are visited four times a second, however many turns the node takes', () => {
+  const world = idleWorld();
+  expect(countVisits(world, () => world.run(1_000))).toEqual(Array.from({ length: partitionCount }, () => 4));
+});
+
+test('writes to one partition cause no work in the others', () => {
+  const world = idleWorld();
+  const endMs = world.nowMs + 1_000;
+  const visits = countVisits(world, () => {
+    while (world.nowMs < endMs) world.settle(world.call('n1', set('k', 'v')));
+  });
+  expect(visits.filter((count) => count > 5)).toHaveLength(1);
+});
+
+test('an idle leader does not scan its storage for expired records every second', () => {
+  const world = idleWorld(1);
+  world.run(2_000);
+  const [partition] = world.replica(world.awaitLeader()).partitionsForTests;
+  const scans = vi.spyOn((partition as Partition).state.sessions, 'isAnyIdle');
+  world.run(3_000);
+  expect(scans).not.toHaveBeenCalled();
+});
+
+test.each([1_010, 1_130, 1_240])('a lease of %i ms in an idle partition ends within two ticks', (ttlMs) => {
+  const world = idleWorld(1);
+  const leader = world.awaitLeader();
+  const endMs = world.nowMs + ttlMs;
+  world.settle(world.call(leader, { kind: 'leaseGrant', lease: 'l', ttlMs, key: 'k' }));
+  world.settle(world.call(leader, { ...set('k', 'v'), lease: 'l' } as Operation));
+  world.run(endMs - 10 - world.nowMs);
+  expect(valueOf(world.settle(world.call(leader, get('k', false))))).toBe('v');
+  world.run(30);
+  expect(valueOf(world.settle(world.call(leader, get('k', false))))).toBeNull();
+});
+
+test('a write whose wake-up is missing is reported, and the next upkeep commits it', () => {
+  const world = idleWorld(1);
+  const leader = world.awaitLeader();
+  const replica = world.replica(leader);
+  for (const { turn } of replica.partitionsForTests) vi.spyOn(turn.schedule, 'wake').mockReturnValueOnce();
+  const call = world.call(leader, set('k', 'v'));
+  expect(() => world.run(2)).toThrow('a partition with work is awake');
+  vi.spyOn(replica, 'assertNoMissedWakeUp').mockReturnValue();
+  expect(world.settle(call, 260)).toMatchObject({ valid: true });
+});

@@ -1,0 +1,124 @@
+import type { PartitionId } from '@skerry/base';
+
+/** An idle partition runs its periodic checks this often. */
+const upkeepEveryMs = 250;
+
+/** `touched`: only its Raft group was used, as by a heartbeat. `awake`: any of its parts may have work. */
+type Level = 'idle' | 'touched' | 'awake';
+
+/**
+ * Tracks which partitions a turn has to visit, so that the idle ones cost nothing.
+ *
+ * Code that gives a partition work calls {@link wake}. The partition then takes part in every flush and tick until it can rest again.
+ * Every partition also wakes for its periodic checks, the *upkeep*, so a missing call delays work but cannot lose it. The simulator
+ * and the scenes fail on such a delay (`Replica.assertNoMissedWakeUp`).
+ *
+ * The state is in arrays by partition, because a node that wakes from rest pays a cache miss for each object that it reads.
+ */
+export class Schedule {
+  /** Ticks since the node started. */
+  ticks = 0;
+  /** The partitions that are not idle, in the order of the next flush. */
+  readonly #active: PartitionId[] = [];
+  readonly #levels: Level[] = [];
+  /** The first tick at which the partition's Raft group can act on its own. */
+  readonly #raftTicks: number[] = [];
+  readonly #upkeepTicks: number[] = [];
+  /** Until this tick, the partition's upkeep runs in every tick. */
+  readonly #alertTicks: number[] = [];
+  readonly #heartbeatTicks: number;
+  /** A multiple of the heartbeat interval, so that upkeep needs no wake-up of its own. */
+  readonly #upkeepEveryTicks: number;
+
+  constructor({ tickMs, heartbeatTicks }: { readonly tickMs: number; readonly heartbeatTicks: number }) {
+    this.#heartbeatTicks = heartbeatTicks;
+    this.#upkeepEveryTicks = heartbeatTicks * Math.max(1, Math.floor(upkeepEveryMs / (heartbeatTicks * tickMs)));
+  }
+
+  /** The list grows when a partition wakes, also during an iteration. */
+  get active(): readonly PartitionId[] {
+    return this.#active;
+  }
+
+  /** All leaders on a node send their heartbeats in the same tick, so that they share one frame per peer. */
+  get ticksToHeartbeat(): number {
+    return this.#ticksToNext(this.#heartbeatTicks);
+  }
+
+  /** Registers a partition that was just opened, possibly in place of another one. */
+  add(id: PartitionId): void {
+    this.#levels[id] ??= 'idle';
+    this.#raftTicks[id] = 0;
+    this.alert(id);
+  }
+
+  touch(id: PartitionId): void {
+    if (this.#levels[id] !== 'idle') return;
+    this.#levels[id] = 'touched';
+    this.#active.push(id);
+  }
+
+  /** The partition takes part in the next flush and the next tick. */
+  wake(id: PartitionId): void {
+    if (this.#levels[id] === 'idle') this.#active.push(id);
+    this.#levels[id] = 'awake';
+    this.#upkeepTicks[id] = 0;
+  }
+
+  /** Wakes the partition for all ticks of one upkeep interval, because a change is often followed by steps on short timers. */
+  alert(id: PartitionId): void {
+    this.wake(id);
+    this.#alertTicks[id] = this.ticks + this.#upkeepEveryTicks;
+  }
+
+  alertAll(): void {
+    for (let id = 0; id < this.#levels.length; id++) this.alert(id as PartitionId);
+  }
+
+  isAwake(id: PartitionId): boolean {
+    return this.#levels[id] === 'awake';
+  }
+
+  isTickDue(id: PartitionId): boolean {
+    return this.#levels[id] !== 'idle' || (this.#raftTicks[id] as number) <= this.ticks || this.isUpkeepDue(id);
+  }
+
+  isUpkeepDue(id: PartitionId): boolean {
+    return (this.#upkeepTicks[id] as number) <= this.ticks;
+  }
+
+  /** The partition has run its upkeep, and needs the next one after `ticksMax` at the latest. A flush follows. */
+  upkeepDone(id: PartitionId, ticksMax: number): void {
+    this.wake(id);
+    if (this.ticks < (this.#alertTicks[id] as number)) return;
+    this.#upkeepTicks[id] = this.ticks + Math.min(ticksMax, this.#ticksToNext(this.#upkeepEveryTicks));
+  }
+
+  /** Ends a turn. A partition for which `restTicksOf` returns 0 stays awake, and the others become idle. */
+  settle(restTicksOf: (id: PartitionId) => number): void {
+    const active = this.#active;
+    let kept = 0;
+    for (const id of active) {
+      const ticks = restTicksOf(id);
+      this.#raftTicks[id] = this.ticks + ticks;
+      this.#levels[id] = ticks === 0 ? 'awake' : 'idle';
+      if (ticks > 0) continue;
+      this.#upkeepTicks[id] = 0;
+      active[kept++] = id;
+    }
+    while (active.length > kept) active.pop();
+    // The last partitions of a turn may find no time left, so another one goes first in the next turn.
+    if (kept > 1) active.push(active.shift() as PartitionId);
+  }
+
+  /** The ticks until the first partition needs one, as of the last {@link settle}. Upkeep waits for that tick. */
+  restTicks(): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const tick of this.#raftTicks) if (tick < first) first = tick;
+    return Math.max(0, first - this.ticks);
+  }
+
+  #ticksToNext(everyTicks: number): number {
+    return everyTicks - (this.ticks % everyTicks);
+  }
+}
