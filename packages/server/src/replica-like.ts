@@ -1,7 +1,7 @@
 import type { Now, Replica } from '@skerry/replica';
 
 /** What the server needs of a replica; tests put a scripted one in its place. */
-export type ReplicaLike = Omit<Replica, 'partitionsForTests'>;
+export type ReplicaLike = Omit<Replica, 'partitionsForTests' | 'assertNoMissedWakeUp'>;
 
 /** Reads both clocks. */
 export type ReadClocks = () => Now;
