@@ -27,6 +27,9 @@ it('what a node acknowledged before it emptied its folder does not count for it 
   world.passes = () => true;
   world.crash(gone);
   world.until(() => !votersOf(world, leader).includes(gone), 60_000, 'another holder');
+  // Partition 0 commits nothing meanwhile, or it could give the partition back before the node has left.
+  world.passes = (_, to, message) =>
+    to === gone || message.kind !== 'raft' || message.partition !== 0 || message.message.kind !== 'append';
   world.start(gone);
   world.until(() => !isHere(gone), 60_000, 'an empty folder');
   // It takes nothing in, so that whatever the leader counts for it is of before.
