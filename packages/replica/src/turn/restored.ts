@@ -54,7 +54,8 @@ export class Restored {
 
   /** True if the log is one of the backup. Both halves of a split go on with the log of the whole. */
   has(origin: ReplicaId): boolean {
-    return origin !== 0 && this.#logs.some((log) => log.origin === origin);
+    for (const log of this.#logs) if (log.origin === origin) return origin !== 0;
+    return false;
   }
 
   /** So many dots of the partition's log name the same writes in all regions, for sure. */

@@ -25,6 +25,23 @@ export function leasedBy(key: string, { parts }: Value): ReplicaId | null {
   const [part] = parts;
   if (part?.type !== 'register' || part.value === null || parts.length > 1) return null;
   const { replica: origin } = part.dot;
-  const isMarked = [null, key].some((one) => leaseMark(origin, { key: one }) === part.stamp.replica);
-  return isMarked ? origin : null;
+  const { replica } = part.stamp;
+  // A quorum-less write has its node's ID in both places.
+  if (replica === origin) return null;
+  const { mark, keyPrefix } = marksOf(origin);
+  if (replica === mark) return origin;
+  return hashText(keyPrefix + key) === replica >>> 0 && leaseMark(origin, { key }) === replica ? origin : null;
+}
+
+const marks: Map<ReplicaId, { readonly mark: ReplicaId; readonly keyPrefix: string }> = new Map();
+const marksMax = 1_024;
+
+/** History checks every value that it replaces, so the parts of the marks that depend only on the log are computed once. */
+function marksOf(origin: ReplicaId): { readonly mark: ReplicaId; readonly keyPrefix: string } {
+  let known = marks.get(origin);
+  if (known === undefined) {
+    if (marks.size >= marksMax) marks.clear();
+    marks.set(origin, (known = { mark: leaseMark(origin, { key: null }), keyPrefix: `on ${origin}/` }));
+  }
+  return known;
 }
