@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, crc32, DecodeError, type ReplicaId } from '@skerry/base';
-import { decodeDot, dotToText, encodeDot, type Dot } from '@skerry/crdt';
+import { decodeDot, dotToText, encodeDot, equalDots, type Dot } from '@skerry/crdt';
 import type { After, Causality, SeenMessage } from '@skerry/protocol';
 import { SkerryError } from '../errors.ts';
 
@@ -89,8 +89,8 @@ export class RegionSeen {
 
 interface SessionPartition {
   readonly positions: Map<ReplicaId, number>;
-  /** By text. */
-  readonly dots: Map<string, Dot>;
+  /** Oldest first. */
+  dots: Dot[];
   /** Raised with every change. */
   version: number;
 }
@@ -125,28 +125,25 @@ export class SessionToken {
   /** A quorum-less write of this session was accepted. */
   wrote(partition: number, dot: Dot): void {
     const part = this.#of(partition);
-    part.dots.set(dotToText(dot), dot);
+    part.dots.push(dot);
     part.version++;
-    if (part.dots.size > dotsMax) part.dots.delete(part.dots.keys().next().value as string);
+    if (part.dots.length > dotsMax) part.dots.shift();
   }
 
   /** Quorum-less writes of this session are not known to be settled. */
   hasOwn(partition: number): boolean {
-    return (this.#partitions.get(partition)?.dots.size ?? 0) > 0;
+    return (this.#partitions.get(partition)?.dots.length ?? 0) > 0;
   }
 
   /** It is decided, and `node` has applied what it came to. */
   settled(partition: number, dot: Dot, node: NodeSeen): void {
-    if (this.#partitions.get(partition)?.dots.delete(dotToText(dot)) === true) this.#fold(partition, node);
+    this.#settle(partition, node, (own) => equalDots(own, dot));
   }
 
   /** Own writes that the node says are settled stand in its regions' logs now. */
   settleOwn(node: NodeSeen): void {
-    for (const [partition, { promoted }] of node.partitions) {
-      for (const dot of this.#partitions.get(partition)?.dots.values() ?? []) {
-        if (dot.replica === promoted.replica && dot.sequence <= promoted.sequence) this.settled(partition, dot, node);
-      }
-    }
+    for (const [partition, { promoted }] of node.partitions)
+      this.#settle(partition, node, (dot) => dot.replica === promoted.replica && dot.sequence <= promoted.sequence);
   }
 
   /** What the session has seen of `partition` (null: of all) and `node` is not known to have. */
@@ -163,8 +160,8 @@ export class SessionToken {
     for (const [partition, { positions, dots }] of this.#partitions) {
       w.varint(partition).varint(positions.size);
       for (const [origin, sequence] of positions) w.u48(origin).varint(sequence);
-      w.varint(dots.size);
-      for (const dot of dots.values()) encodeDot(w, dot);
+      w.varint(dots.length);
+      for (const dot of dots) encodeDot(w, dot);
     }
     const bytes = w.finish();
     const all = new ByteWriter().u32(crc32(bytes)).raw(bytes).finish();
@@ -172,6 +169,13 @@ export class SessionToken {
       .replaceAll('+', '-')
       .replaceAll('/', '_')
       .replaceAll('=', '');
+  }
+
+  #settle(partition: number, node: NodeSeen, isSettled: (dot: Dot) => boolean): void {
+    const part = this.#partitions.get(partition);
+    if (part?.dots.some(isSettled) !== true) return;
+    part.dots = part.dots.filter((dot) => !isSettled(dot));
+    this.#fold(partition, node);
   }
 
   #fold(partition: number, node: NodeSeen): void {
@@ -202,8 +206,7 @@ export class SessionToken {
 
   #of(partition: number): SessionPartition {
     let part = this.#partitions.get(partition);
-    if (part === undefined)
-      this.#partitions.set(partition, (part = { positions: new Map(), dots: new Map(), version: 0 }));
+    if (part === undefined) this.#partitions.set(partition, (part = { positions: new Map(), dots: [], version: 0 }));
     return part;
   }
 }
@@ -213,9 +216,7 @@ function missingIn({ positions, dots }: SessionPartition, seen: NodePartition | 
     positions: [...positions].flatMap(([origin, sequence]) =>
       (seen?.positions.get(origin) ?? 0) < sequence ? { origin, sequence } : [],
     ),
-    dots: [...dots].flatMap(([text, dot]) =>
-      dot.replica === seen?.promoted.replica || seen?.confirmed.has(text) === true ? [] : dot,
-    ),
+    dots: dots.filter((dot) => dot.replica !== seen?.promoted.replica && seen?.confirmed.has(dotToText(dot)) !== true),
   };
 }
 
@@ -231,7 +232,7 @@ function decode(text: string): { cluster: string; partitions: Map<number, Sessio
     for (let left = r.count(3); left > 0; left--) {
       const partition = r.varint();
       const positions = new Map(Array.from({ length: r.count(7) }, () => [r.u48() as ReplicaId, r.varint()] as const));
-      const dots = new Map(Array.from({ length: r.count(7) }, () => decodeDot(r)).map((dot) => [dotToText(dot), dot]));
+      const dots = Array.from({ length: r.count(7) }, () => decodeDot(r));
       partitions.set(partition, { positions, dots, version: 0 });
     }
     r.end();
