@@ -9,10 +9,14 @@
  *
  * Little survives a young collection, so helper threads cost more CPU time than they save, and the event loop waits for them when
  * the cores are busy.
+ *
+ * V8 forgets the shape of a class after two full collections that find no instance, and discards all optimized code that uses it. Readers
+ * and writers of bytes live only within a turn, so nearly every hot function would be compiled again and again.
  */
 export const serverFlags: readonly string[] = [
   '--always-sparkplug',
   '--flush-baseline-code',
   '--heap-growing-percent=150',
   '--no-parallel-scavenge',
+  '--retain-maps-for-n-gc=1000000',
 ];
