@@ -113,7 +113,22 @@ describe('a node with more requests than it can serve', () => {
       loud.keepOpen(1_000);
       if (node.nowMs % 10 === 0) light.send(1);
     });
-    expect(Math.max(...light.latenciesMs)).toBeLessThan(70);
+    expect(Math.max(...light.latenciesMs)).toBeLessThan(30);
+  });
+
+  it('does not take the slow start of a burst for a slow disk', () => {
+    const node = new Node();
+    const [loud, light] = [new Client(node), new Client(node)];
+    node.perMs = 1;
+    node.baseMs = 60;
+    loud.send(10);
+    node.run(100);
+    node.baseMs = 2;
+    node.run(3_000, () => {
+      loud.keepOpen(1_000);
+      if (node.nowMs % 10 === 0) light.send(1);
+    });
+    expect(light.latenciesMs.at(-1)).toBeLessThan(25);
   });
 
   it('does not hold back a lone client whose requests delay each other by less than 100 ms', () => {

@@ -6,7 +6,7 @@ const limitMax = 4_096;
  * How long admitted requests may delay each other: per busy client, in all, and on a node with only one client. One loud client thus
  * adds little to the latency of the others, while a client that delays nobody else gets large batches.
  */
-const delayMsPerClient = 40;
+const delayMsPerClient = 15;
 const delayMsMax = 50;
 const delayMsAlone = 100;
 /** The most that one response adds to the limit. After a full round of responses, the limit has changed by this factor. */
@@ -24,7 +24,10 @@ export class ConcurrencyLimit {
 
   /** `overlapping` counts the requests that were in progress at some time during this one. `isReached`: the limit holds requests back. */
   sample(serviceMs: number, { overlapping, busyClients, isShared, isReached }: Sample): void {
-    if (overlapping <= 2 * limitMin || serviceMs < this.#baseMs) this.#baseMs += (serviceMs - this.#baseMs) / 8;
+    // A delay is not caused by load if the request ran alone, or if the lowest limit has not cured it. Other slow responses, such as the
+    // first ones of a burst on cold code, must not raise the target.
+    const isUnloaded = overlapping <= 1 || (this.value <= limitMin && overlapping <= 2 * limitMin);
+    if (isUnloaded || serviceMs < this.#baseMs) this.#baseMs += (serviceMs - this.#baseMs) / 8;
     // A request waits for the batch before it, and then for its own.
     const targetMs =
       2 * this.#baseMs + (isShared ? Math.min(delayMsMax, delayMsPerClient * busyClients) : delayMsAlone);
