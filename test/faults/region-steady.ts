@@ -1,9 +1,9 @@
 import { withCluster, type Cluster, type ClusterOptions } from './lib/cluster.ts';
 import { hasNatsServer } from './lib/nats-broker.ts';
-import { changeOf, PacedWriter, ViewWatcher } from './lib/paced-writers.ts';
+import { changeOf, PacedWriter, ViewWatcher, type WriterSpec } from './lib/paced-writers.ts';
 import type { Region } from './lib/region.ts';
 import type { RegionNode } from './lib/region-node.ts';
-import { percentiles, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
+import { joined, percentiles, type Figure, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
 import { pause } from './lib/until.ts';
 
 /** Measures cross-region replication latency under a steady load. */
@@ -15,6 +15,9 @@ const lengthMs = 20_000;
  */
 const warmUpMs = 20_000;
 const p99MsMax = 50;
+/** A cluster that does not carry the rate falls further and further behind, by seconds within one trial. */
+const callP99MsMax = 1_000;
+const variants = { 'one region': 1, majority: 'majority' } as const;
 const shortVariant = { writesPerSecond: 150, lengthMs: 2_000, warmUpMs: 2_000 };
 export const delayName = 'acknowledged in one region to visible in another';
 /** Keys that each region's writer writes in turn. */
@@ -32,7 +35,17 @@ export const regionSteady: Scenario = {
     if (context.link === 'nats' && !hasNatsServer)
       return { figures: [], violations: [], skipped: 'there is no nats-server' };
     const options: ClusterOptions = context.link === undefined ? {} : { link: context.link };
-    return withCluster(options, (cluster) => run(cluster, context));
+    return withCluster(options, async (cluster) => {
+      const reports: Report[] = [];
+      for (const [name, regions] of Object.entries(variants)) {
+        if (!name.includes(context.only ?? '')) continue;
+        const { figures, violations } = await run(cluster, context, regions);
+        // The first variant keeps the plain names.
+        const prefix = regions === 1 ? '' : `${name}: `;
+        reports.push({ figures: figures.map((figure) => ({ ...figure, name: prefix + figure.name })), violations });
+      }
+      return joined(reports);
+    });
   },
 };
 
@@ -44,7 +57,11 @@ export interface Delays {
   readonly loops: number[];
 }
 
-async function run(cluster: Cluster, { trials, short = false, say }: ScenarioContext): Promise<Report> {
+async function run(
+  cluster: Cluster,
+  { trials, short = false, say }: ScenarioContext,
+  regions: 1 | 'majority',
+): Promise<Report> {
   const plan = short ? shortVariant : { writesPerSecond, lengthMs, warmUpMs };
   const delays: Delays = { remote: [], calls: [], loops: [] };
   const worst: number[] = [];
@@ -52,19 +69,27 @@ async function run(cluster: Cluster, { trials, short = false, say }: ScenarioCon
   const violations: string[] = [];
   for (let trial = 1; trial <= trials; trial++) {
     const from = delays.remote.length;
-    const { problems, perSecond } = await measureDelays(cluster, { ...plan, prefix: `t${trial}/` }, delays);
+    const { problems, perSecond } = await measureDelays(
+      cluster,
+      { ...plan, regions, prefix: `t${trial}-${regions}/` },
+      delays,
+    );
     const mine = delays.remote.slice(from).toSorted((a, b) => a - b);
     worst.push(mine[Math.floor(mine.length * 0.99)] ?? Number.NaN);
     rates.push(perSecond);
     violations.push(...problems.map((problem) => `trial ${trial}: ${problem}`));
     say(`trial ${trial}: ${mine.length} delays, p99 ${worst.at(-1)?.toFixed(1)} ms, ${problems.length} violations`);
   }
+  const replication: Figure[] = [
+    ...percentiles(delayName, delays.remote, { p99: p99MsMax }),
+    { name: 'the same, worst p99 of a trial', value: Math.max(...worst), unit: 'ms' },
+  ];
   return {
     figures: [
       { name: 'writes acknowledged, all regions', value: Math.min(...rates), unit: 'per second' },
-      ...percentiles(delayName, delays.remote, { p99: p99MsMax }),
-      { name: 'the same, worst p99 of a trial', value: Math.max(...worst), unit: 'ms' },
-      ...percentiles('call to acknowledgement', delays.calls),
+      // A write that waits for a majority is usually visible in other regions before it is acknowledged.
+      ...(regions === 1 ? replication : []),
+      ...percentiles('call to acknowledgement', delays.calls, { p99: callP99MsMax }),
       { name: 'event loops of the measuring processes, worst p99', value: Math.max(...delays.loops), unit: 'ms' },
     ],
     violations,
@@ -73,7 +98,7 @@ async function run(cluster: Cluster, { trials, short = false, say }: ScenarioCon
 
 export async function measureDelays(
   cluster: Cluster,
-  plan: typeof shortVariant & { readonly prefix: string },
+  plan: typeof shortVariant & Pick<WriterSpec, 'prefix' | 'regions'>,
   delays: Delays,
 ): Promise<{ readonly problems: string[]; readonly perSecond: number }> {
   const { prefix } = plan;
@@ -86,6 +111,7 @@ export async function measureDelays(
         keyCount,
         perSecond: plan.writesPerSecond / cluster.regions.length,
         openMax: 1_000,
+        regions: plan.regions ?? 1,
       }),
     ),
   );

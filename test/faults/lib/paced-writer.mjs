@@ -35,7 +35,8 @@ function writeDue() {
     if (open === 0) void end();
     return;
   }
-  const due = Math.floor(((nowMs() - startMs) * spec.perSecond) / 1_000);
+  // The first write is due at the start.
+  const due = 1 + Math.floor(((nowMs() - startMs) * spec.perSecond) / 1_000);
   // What the servers do not take in time is written late, and its delay counts from when it was due.
   while (next < due && open < spec.openMax) void write(next++);
 }
@@ -47,7 +48,7 @@ async function write(number) {
   const key = `${spec.prefix}${number % spec.keyCount}`;
   const sentMs = nowMs();
   try {
-    const { outcome, version } = await client.set(key, String(number));
+    const { outcome, version } = await client.set(key, String(number), { regions: spec.regions ?? 1 });
     if (outcome === 'applied') done.push([number, dueMs, sentMs, nowMs(), version]);
     else failures.push(`${key}: ${outcome}`);
   } catch (error) {

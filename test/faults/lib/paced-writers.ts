@@ -12,6 +12,8 @@ export interface WriterSpec {
   readonly perSecond: number;
   /** Writes that may be unanswered at once. */
   readonly openMax: number;
+  /** How many regions each write waits for. Default 1. */
+  readonly regions?: 1 | 'majority';
 }
 
 /** What a process of `view-watcher.mjs` is told. */
