@@ -195,6 +195,14 @@ export class ByteWriter {
     return written;
   }
 
+  /** Like {@link finish}, for a caller that copies the result at once: it is valid only until another writer is made or grows. */
+  borrow(): Uint8Array {
+    const end = this.#end;
+    const scratch = this.#close();
+    this.#release(scratch);
+    return new Uint8Array(scratch.buffer, scratch.at, end - scratch.at);
+  }
+
   /** Writes what was written into `writer`, as {@link raw} or, with its length before it, as {@link bytes} does; and ends like {@link finish}. */
   finishInto(writer: ByteWriter, how: 'raw' | 'bytes'): void {
     const end = this.#end;

@@ -39,6 +39,7 @@ export {
   utf8Encode,
   utf8Length,
   withoutMark,
+  writeAscii,
 } from './text.ts';
 export { Fifo } from './fifo.ts';
 export { crc32, hashText } from './hash.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
@@ -89,7 +89,7 @@ describe('a storage', () => {
     const folder = temporaryFolder();
     const storage = await openStorage({ folder, events: new RecordedEvents(), journalFileBytes: 32 * 1_024 });
     await storage.submit(records);
-    while (records.some((record) => storage.getHeld?.(record.key) !== undefined))
+    while (existsSync(join(folder, 'journal-1')) || existsSync(join(folder, 'journal-2')))
       await storage.submit([{ key: 'filler', value: new Uint8Array(16_000) }]);
     await storage.close();
     return folder;

@@ -44,7 +44,7 @@ async function downgrade(opened: OpenFolder): Promise<Downgrade> {
 
 /** The journal over the database. Opening the storage would give the same records, but it rewrites the journal's tail. */
 async function readOnlyView({ folder, environment }: OpenFolder): Promise<StorageReader> {
-  const overlay = new Overlay();
+  const overlay = new Overlay(0);
   const state = readJournalState(environment);
   for (const { file, batches } of state === null ? [] : await readJournal(new FolderDisk(folder), state))
     for (const content of batches) overlay.add(decodeJournalBatch(content), file);

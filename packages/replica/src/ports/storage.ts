@@ -40,11 +40,8 @@ export interface StorageView extends StorageReader {
 
 export interface StorageSource extends StorageReader {
   view(): StorageView;
-  /**
-   * The durable value, if it is in memory that stays as it is: it may be kept without a copy. Null: the key is known to be deleted.
-   * Undefined: {@link get} has to be asked.
-   */
-  getHeld?(key: string): Uint8Array | null | undefined;
+  /** A random 32-bit integer for hash tables, so that clients cannot choose keys that collide. */
+  readonly hashSeed?: number;
   /** The same sum as `crc32` of `@skerry/base`, where the platform has it faster. */
   readonly crc32?: (bytes: Uint8Array, seed?: number) => number;
 }

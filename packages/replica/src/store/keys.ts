@@ -27,8 +27,18 @@ export const restoredKey = 'm/restored';
 export const historyDefaultKey = 'm/history';
 export const slicesKey = 'm/slices';
 
+/** The keys of one kind of state record share this many characters (`s/PPPP/G/k`). */
+export const stateKindLength = 10;
+
 export function hex(value: number, digits: number): string {
   return value.toString(16).padStart(digits, '0');
+}
+
+/** False if the range certainly has no record of a user's key: it lies outside the state, or within another kind of record. */
+export function mayHoldUserKeys({ from, to }: { readonly from: string; readonly to: string }): boolean {
+  if (to <= 's/' || from >= 's0') return false;
+  const kind = from.slice(0, stateKindLength);
+  return kind.length < stateKindLength || kind.endsWith('k') || !to.startsWith(kind);
 }
 
 export interface RaftKeys {

@@ -1,4 +1,5 @@
 import { compareText } from '@skerry/base';
+import { stateKindLength } from './keys.ts';
 
 /** Holds the values of an {@link OrderedMap}. A `Map` is one. */
 export interface KeyTable<V> {
@@ -21,8 +22,6 @@ interface Index {
   inserted: number;
 }
 
-/** Keys of one kind of record of the state share these characters (`s/PPPP/G/k`), see `keys.ts`; of others the first one. */
-const stateKindLength = 10;
 /** An index that nobody asked for while so many keys came is forgotten. */
 const addedMax = 4_096;
 /** Where a range is asked for after every few changes, these are put into a list of so many times their number one by one. */

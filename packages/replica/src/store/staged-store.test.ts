@@ -6,7 +6,7 @@ import { StagedStore } from './staged-store.ts';
 
 type Content = Map<string, string | null>;
 
-const keys = ['s/a', 's/b', 's/c', 's/d'];
+const keys = ['a', 'b', 'c', 'd'].map((key) => `s/0000/0/k/${key}`);
 const read = (reader: StorageReader): string[] =>
   Array.from(reader.scan({ from: 's/', to: 's0' }), ({ key, value }) => `${key}=${utf8Decode(value)}`);
 const lines = (content: Content): string[] =>
@@ -23,8 +23,14 @@ it.each([1, 2, 3])(
     const underWay: { readonly id: number; readonly content: string[] }[] = [];
     for (let step = 0; step < 3_000; step++) {
       const key = randomPick(random, keys);
-      const dice = randomInt(random, 0, 9);
-      if (dice < 2) {
+      const dice = randomInt(random, -3, 9);
+      if (dice === -3) {
+        const kept = store.getKept(key, () => true);
+        expect(kept ? utf8Decode(kept) : null).toBe(new Map([...batched, ...deferred]).get(key) ?? null);
+      } else if (dice < 0) {
+        store.deferRegister(key, utf8Encode(`${step}`));
+        deferred.set(key, `${step}`);
+      } else if (dice < 2) {
         if (dice === 0) store.put(key, utf8Encode(`${step}`));
         else store.delete(key);
         batched.set(key, dice === 0 ? `${step}` : null);
@@ -55,15 +61,28 @@ it.each([1, 2, 3])(
   },
 );
 
-it('holds nothing in memory once all is durable', () => {
+it('holds no write in its overlay once all is durable', () => {
   const memory = new MemoryStorage();
   const store = new StagedStore(memory);
   store.put('s/a', utf8Encode('1'));
   store.defer('s/a', utf8Encode('2'));
   store.promoteDeferred();
-  expect(store.getHeld('s/a')).toEqual(utf8Encode('2'));
+  expect(store.get('s/a')).toEqual(utf8Encode('2'));
   store.durable(store.takeBatch()?.id ?? 0);
-  expect(store.getHeld('s/a')).toBeUndefined();
+  expect(store.get('s/a')).toBeUndefined();
+});
+
+it.each([
+  [{ from: 's/0000/0/k/', to: 's/0000/0/k0' }, 1],
+  [{ from: 's/0000/0/j/', to: 's/0000/0/l' }, 1],
+  [{ from: 's/0000/0/', to: 's/0000/00' }, 1],
+  [{ from: '', to: '~' }, 1],
+  [{ from: 's/0000/0/k/b', to: 's/0000/0/k0' }, 0],
+  [{ from: 's/0000/0/x/', to: 's/0000/0/x0' }, 0],
+])('a scan of %o finds %i deferred registers', (range, count) => {
+  const store = new StagedStore(new MemoryStorage());
+  store.deferRegister('s/0000/0/k/a', utf8Encode('1'));
+  expect([...store.scan(range)]).toHaveLength(count);
 });
 
 it('an early write causes no batch, and goes with the next one that holds no earlier save', () => {

@@ -1,7 +1,8 @@
 import { assert } from '@skerry/base';
-import { CacheBudget } from './cache-budget.ts';
+import { mayHoldUserKeys } from './keys.ts';
 import { OrderedMap } from './ordered-map.ts';
 import type { StorageRange, StorageReader, StorageRecord, StorageSource, StorageWrite } from '../ports/storage.ts';
+import { RecordTable } from './record-table.ts';
 import { scanOver } from './scan-over.ts';
 
 /** A record that is made when it is first wanted. */
@@ -27,6 +28,8 @@ interface Follower {
 
 /** What a change of a value that is made later counts for: about as much as the change, and not as the value. */
 const madeBytes = 128;
+/** The budget of the table of registers, for all partitions of a node. */
+const registerBytesMax = 16 * 1_024 * 1_024;
 
 /**
  * The storage as this replica has written it: durable records overlaid with what is under way. Two kinds of writes:
@@ -36,15 +39,19 @@ const madeBytes = 128;
  * - `defer` and `deferDelete` wait for {@link promoteDeferred}: applied state, which the log can make again, and which would
  *   cost each call a second sync. Changes of one key in between cost one write. All deferred writes enter one batch together, so
  *   the applied index and the data are never apart (etcd #13766).
+ *
+ * Registers, the bulk of the state, are deferred in a table of their own, which also caches them. It takes precedence over the
+ * overlay, so any other write of a key removes the key from it.
  */
 export class StagedStore implements StorageReader {
   /** What is durable, without the overlay. */
   readonly durableSource: StorageSource;
-  /** Shared by all caches of the records of this store. */
-  readonly cache: CacheBudget = new CacheBudget();
+  readonly #registers: RecordTable;
+  /** The keys of the registers that storage may lack, as of the last scan. */
+  #registerKeys: OrderedMap<true> = new OrderedMap();
   readonly #overlay: OrderedMap<Staged> = new OrderedMap();
   /** What the next batch writes, in order. */
-  #current: Staged[] = [];
+  #current: (Staged | StorageWrite)[] = [];
   #deferred: Staged[] = [];
   /** Deferred writes that may enter a batch before the others. */
   #early: Staged[] = [];
@@ -53,33 +60,33 @@ export class StagedStore implements StorageReader {
   #deferredBytes = 0;
   #changedBytes = 0;
   /** Batches that were taken and are not durable, oldest first. */
-  readonly #underWay: { readonly id: number; readonly writes: readonly Staged[] }[] = [];
+  readonly #underWay: { readonly id: number; readonly writes: readonly (Staged | StorageWrite)[] }[] = [];
   #nextBatch = 1;
   #followers: readonly Follower[] = [];
 
   constructor(storage: StorageSource) {
     this.durableSource = storage;
+    this.#registers = new RecordTable(registerBytesMax, storage.hashSeed ?? 0);
   }
 
   get(key: string): Uint8Array | undefined {
-    const staged = this.#overlay.get(key);
-    if (staged !== undefined) return valueOf(staged) ?? undefined;
-    return this.durableSource.get(key);
+    return this.#registers.get(key) ?? this.#getUncached(key);
   }
 
-  /** As {@link StorageSource.getHeld}. */
-  getHeld(key: string): Uint8Array | null | undefined {
-    const staged = this.#overlay.get(key);
-    return staged === undefined ? this.durableSource.getHeld?.(key) : valueOf(staged);
+  /** Like {@link get}, for the record of a user's key. The result stays valid, and is cached if `isRegister` accepts it. */
+  getKept(key: string, isRegister: (value: Uint8Array) => boolean): Uint8Array | undefined {
+    const cached = this.#registers.get(key);
+    if (cached !== undefined) return cached;
+    const value = this.#getUncached(key);
+    if (value === undefined) return undefined;
+    return isRegister(value) ? this.#registers.keep(key, value) : value.slice();
   }
 
   scan(range: StorageRange): Iterable<StorageRecord> {
-    return scanOver(
-      this.durableSource,
-      range,
-      this.#overlay.range(range.from, range.to, range.reverse),
-      (key) => this.get(key) ?? null,
-    );
+    if (!mayHoldUserKeys(range)) return this.#scanOverlay(range);
+    for (const key of this.#registers.takeVolatileKeys()) this.#registerKeys.set(key, true);
+    const keys = this.#registerKeys.range(range.from, range.to, range.reverse);
+    return scanOver({ scan: (part) => this.#scanOverlay(part) }, range, keys, (key) => this.get(key) ?? null);
   }
 
   put(key: string, value: Uint8Array): void {
@@ -92,6 +99,12 @@ export class StagedStore implements StorageReader {
 
   defer(key: string, value: Uint8Array): void {
     this.#defer(key, value);
+  }
+
+  /** Like {@link defer}, for the record of a user's key that holds a register. `value` is copied. */
+  deferRegister(key: string, value: Uint8Array): void {
+    this.#changed(key, key.length + value.length);
+    this.#registers.write(key, value);
   }
 
   /** Like {@link defer}, of a value that changes more often than it is written: `make` is called when it is wanted. */
@@ -122,11 +135,11 @@ export class StagedStore implements StorageReader {
   }
 
   get deferredCount(): number {
-    return this.#deferred.length;
+    return this.#deferred.length + this.#registers.dirtyCount;
   }
 
   get deferredBytes(): number {
-    return this.#deferredBytes;
+    return this.#deferredBytes + this.#registers.dirtyBytes;
   }
 
   /** Like {@link deferredBytes}, but with the values that were overwritten since. */
@@ -142,6 +155,7 @@ export class StagedStore implements StorageReader {
       staged.isDeferred = false;
       this.#current.push(staged);
     }
+    this.#current = this.#current.concat(this.#registers.save(this.#nextBatch));
     this.#isSaving = this.#current.length > 0;
     this.#early = [];
     this.#deferred = [];
@@ -180,17 +194,33 @@ export class StagedStore implements StorageReader {
   /** Batches up to `id` are durable. */
   durable(id: number): void {
     assert(id < this.#nextBatch, 'a batch is durable that was never taken', { id, next: this.#nextBatch });
+    if (this.#registers.durable(id)) this.#registerKeys = new OrderedMap();
     for (;;) {
       const oldest = this.#underWay[0];
       if (oldest === undefined || oldest.id > id) return;
       this.#underWay.shift();
       for (const staged of oldest.writes) {
-        const { key, isOvertaken } = staged;
-        if (!isOvertaken) this.#overlay.delete(key);
+        if (!('isOvertaken' in staged)) continue;
+        if (!staged.isOvertaken) this.#overlay.delete(staged.key);
         // Tables that the map has outgrown point here until the next full collection, and would keep the bytes as long.
         staged.value = null;
       }
     }
+  }
+
+  #getUncached(key: string): Uint8Array | undefined {
+    const staged = this.#overlay.get(key);
+    return staged === undefined ? this.durableSource.get(key) : (valueOf(staged) ?? undefined);
+  }
+
+  #scanOverlay(range: StorageRange): Iterable<StorageRecord> {
+    const keys = this.#overlay.range(range.from, range.to, range.reverse);
+    return scanOver(this.durableSource, range, keys, (key) => this.get(key) ?? null);
+  }
+
+  #changed(key: string, bytes: number): void {
+    this.#changedBytes += bytes;
+    for (const { prefix, changed } of this.#followers) if (key.startsWith(prefix)) changed.add(key);
   }
 
   #promoteEarly(): void {
@@ -204,6 +234,7 @@ export class StagedStore implements StorageReader {
   }
 
   #write(key: string, value: Uint8Array | null): void {
+    this.#registers.remove(key);
     const staged = { key, value, bytes: 0, isDeferred: false, isOvertaken: false };
     this.#current.push(this.#stage(staged, this.#overlay.get(key)));
   }
@@ -211,8 +242,8 @@ export class StagedStore implements StorageReader {
   #defer(key: string, value: Staged['value']): void {
     const bytes = key.length + bytesOf(value);
     this.#deferredBytes += bytes;
-    this.#changedBytes += bytes;
-    for (const { prefix, changed } of this.#followers) if (key.startsWith(prefix)) changed.add(key);
+    this.#changed(key, bytes);
+    this.#registers.remove(key);
     const before = this.#overlay.get(key);
     if (before?.isDeferred !== true) {
       this.#deferred.push(this.#stage({ key, value, bytes, isDeferred: true, isOvertaken: false }, before));

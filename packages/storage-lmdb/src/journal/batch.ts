@@ -4,8 +4,7 @@ import { keyLength, writeKey } from '../record.ts';
 
 /**
  * What one submit becomes: its writes side by side, each as the length of the key (2 bytes), that of the value (4; all ones:
- * deleted), key and value. They are copied when they are submitted, so that the caller may use his memory again, and are then
- * written to the journal and read from memory without another copy.
+ * deleted), key and value. They are copied when they are submitted, so that the caller may reuse its memory.
  */
 export interface JournalBatch {
   readonly content: Uint8Array;

@@ -33,7 +33,9 @@ export interface JournalDisk {
  */
 const syncsOnWrite = process.platform === 'linux';
 const writeFlags = constants.O_WRONLY | (syncsOnWrite ? constants.O_DSYNC : 0);
+const createFlags = constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC;
 const fillBytes = 256 * 1_024;
+const zeros = pageAligned(fillBytes);
 const fillsPerWrite = 64;
 const writePieces = promisify(writev);
 const openToWrite = promisify(openDescriptor);
@@ -126,15 +128,29 @@ async function writeAll(descriptor: number, pieces: readonly Uint8Array[], at: n
 }
 
 /**
- * The zeros are written out, so that later writes need no allocation and change no metadata. They go in few calls, because each call
- * waits for a turn of the event loop, and an overloaded leader would fill its journal before the next file is ready.
+ * The zeros are written out, so that later writes need no allocation and change no metadata. They bypass the page cache where that is
+ * possible: Linux would keep them in large folios, and each later write of one page would have to go through a whole folio.
  */
 async function makeFile(path: string, page: Uint8Array, bytes: number): Promise<void> {
-  const file = await open(path, 'w', 0o600);
   try {
-    const zeros = Buffer.alloc(fillBytes);
+    await fillFile(path, { page, bytes, flags: createFlags | (constants.O_DIRECT ?? 0) });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;
+    await fillFile(path, { page, bytes, flags: createFlags });
+  }
+}
+
+/** Uses few calls: each waits for a turn of the event loop, and an overloaded leader would fill its journal before this file is ready. */
+async function fillFile(
+  path: string,
+  { page, bytes, flags }: { readonly page: Uint8Array; readonly bytes: number; readonly flags: number },
+): Promise<void> {
+  const file = await open(path, flags, 0o600);
+  try {
+    const first = pageAligned(page.length);
+    first.set(page);
     for (let at = 0; at < bytes;) {
-      const pieces = at === 0 ? [page] : [];
+      const pieces = at === 0 ? [first] : [];
       let end = at === 0 ? page.length : at;
       while (end < bytes && pieces.length < fillsPerWrite) {
         const piece = zeros.subarray(0, Math.min(bytes - end, fillBytes));
@@ -148,4 +164,10 @@ async function makeFile(path: string, page: Uint8Array, bytes: number): Promise<
   } finally {
     await file.close();
   }
+}
+
+/** Direct I/O needs aligned memory. V8 maps a resizable buffer in whole pages, whereas it takes others from `malloc`. */
+function pageAligned(bytes: number): Uint8Array {
+  const Resizable = ArrayBuffer as new (bytes: number, options: { readonly maxByteLength: number }) => ArrayBuffer;
+  return new Uint8Array(new Resizable(bytes, { maxByteLength: bytes }));
 }

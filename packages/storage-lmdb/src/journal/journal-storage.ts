@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
   StorageFailedError,
@@ -19,7 +20,7 @@ import type { Journal, OpenJournal } from './journal.ts';
 import { Overlay, type FullFile } from './overlay.ts';
 import type { JournalState } from './state.ts';
 
-/** The storage that the journal stands before. */
+/** The storage behind the journal. It must copy the values that are submitted, because their memory is reused. */
 export interface Tree extends FolderStorage {
   /** After all that was submitted before. */
   writeJournalState(state: JournalState): Promise<void>;
@@ -63,9 +64,10 @@ export class JournalStorage implements FolderStorage {
   readonly identity: StorageIdentity;
   readonly folder: string;
   readonly crc32: typeof crc32 = crc32;
+  readonly hashSeed: number = randomInt(2 ** 32) | 0;
   readonly #tree: Tree;
   readonly #journal: Journal;
-  readonly #overlay: Overlay = new Overlay();
+  readonly #overlay: Overlay;
   readonly #reader: StorageReader;
   readonly #commits: GroupCommit<JournalBatch>;
   readonly #onFailed: JournalStorageOptions['onFailed'];
@@ -82,6 +84,7 @@ export class JournalStorage implements FolderStorage {
     this.#tree = options.tree;
     this.#journal = options.journal;
     this.#onFailed = options.onFailed;
+    this.#overlay = new Overlay(options.journal.fileBytes);
     for (const { file, batches } of found)
       for (const content of batches) this.#overlay.add(decodeJournalBatch(content), file);
     this.#reader = this.#overlay.over(options.tree);
@@ -98,10 +101,6 @@ export class JournalStorage implements FolderStorage {
 
   get(key: string): Uint8Array | undefined {
     return this.#reader.get(key);
-  }
-
-  getHeld(key: string): Uint8Array | null | undefined {
-    return this.#overlay.get(key);
   }
 
   scan(range: StorageRange): Iterable<StorageRecord> {

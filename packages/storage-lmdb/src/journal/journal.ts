@@ -113,6 +113,11 @@ export class Journal {
     return { journal: new Journal(options, files), found: files };
   }
 
+  /** The size of a new file, unless a batch needs more. */
+  get fileBytes(): number {
+    return this.#options.fileBytes;
+  }
+
   /** What its files take, about: one that was made for a large batch takes more. */
   get bytes(): number {
     return (this.#file - this.#first) * this.#options.fileBytes + this.#fileBytes + this.#nextBytes;

@@ -1,10 +1,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { Fifo } from '@skerry/base';
+import { Fifo, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { openStorage } from '../open-storage.ts';
-import { RecordedEvents, temporaryFolder } from '../testing/folders.ts';
+import { defaultGroupCommitLimits } from '../group-commit.ts';
+import { MemoryDisk } from '../testing/memory-disk.ts';
+import { MemoryTree } from '../testing/memory-tree.ts';
+import { encodeJournalBatch } from './batch.ts';
+import { JournalStorage } from './journal-storage.ts';
+import { Journal, makeJournal } from './journal.ts';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
@@ -16,20 +20,31 @@ async function isGone(memory: WeakRef<object>): Promise<boolean> {
   return memory.deref() === undefined;
 }
 
-it('what was read from the journal at the start leaves the memory once the tree has it', async () => {
-  const options = { folder: temporaryFolder(), events: new RecordedEvents(), journalFileBytes: 32 * 1_024 };
-  const before = await openStorage(options);
-  await before.submit([{ key: 'first', value: Uint8Array.of(1) }]);
-  await before.close();
-  const storage = await openStorage(options);
-  const file = new WeakRef(storage.getHeld?.('first')?.buffer as ArrayBuffer);
-  expect(await isGone(file)).toBe(false);
-  for (let i = 0; i < 30; i++) await storage.submit([{ key: `k${i}`, value: null }]);
-  await expect.poll(() => isGone(file), { timeout: 10_000 }).toBe(true);
-  await storage.close();
+it('the files that were read at the start do not stay in memory', async () => {
+  const disk = new MemoryDisk(new SeededRandom(1));
+  const options = { disk, state: { journal: 1, first: 1 }, fileBytes: 32 * 1_024 };
+  await makeJournal(options);
+  await (
+    await Journal.open(options)
+  ).journal.append([encodeJournalBatch([{ key: 'a', value: Uint8Array.of(1) }]).content]);
+  const open = async () => {
+    const opened = await Journal.open(options);
+    const parts = {
+      tree: new MemoryTree(new SeededRandom(1)),
+      limits: defaultGroupCommitLimits,
+      onFull: () => {},
+      onFailed: () => {},
+    };
+    return {
+      storage: new JournalStorage({ ...opened, ...parts }),
+      file: new WeakRef(opened.found[0]!.batches[0]!.buffer),
+    };
+  };
+  const { storage, file } = await open();
+  expect([await isGone(file), storage.get('a')]).toEqual([true, Uint8Array.of(1)]);
 });
 
-it('so does what has left a queue, such as that of the entries to be applied', async () => {
+it('what has left a queue, such as that of the entries to be applied, does not stay in memory', async () => {
   const queue: Fifo<object> = new Fifo();
   queue.push({});
   queue.push({});

@@ -20,7 +20,7 @@ class Tree extends MemoryStorage {
 
 describe('the overlay', () => {
   it('gives a view of many keys without copying them, and carries the newest value of each all the same', () => {
-    const overlay = new Overlay();
+    const overlay = new Overlay(256);
     const many = Array.from({ length: 5_000 }, (_, i) => put(`k${i}`, 'old'));
     overlay.add(encodeJournalBatch(many), 1);
     const view = overlay.viewOver(new Tree());
@@ -40,7 +40,7 @@ describe('the overlay', () => {
   it('answers for what it has, deletions too, and leaves the rest to the tree', () => {
     const tree = new Tree();
     tree.take(put('a', 'old'), put('b', 'old'), put('c', 'old'));
-    const overlay = new Overlay();
+    const overlay = new Overlay(256);
     overlay.add(encodeJournalBatch([put('a', 'new'), remove('b'), put('d', '')]), 1);
     const reader = overlay.over(tree);
     expect(['a', 'b', 'c', 'd'].map((key) => utf8Decode(reader.get(key) ?? utf8Encode('none')))).toEqual([
@@ -53,7 +53,7 @@ describe('the overlay', () => {
   });
 
   it('forgets what is in the tree, and nothing that came later', () => {
-    const overlay = new Overlay();
+    const overlay = new Overlay(256);
     overlay.add(encodeJournalBatch([put('a', '1'), put('b', '1')]), 1);
     overlay.add(encodeJournalBatch([put('b', '2')]), 2);
     expect([overlay.fullCount, overlay.oldestFull()?.file]).toEqual([1, 1]);
@@ -62,8 +62,31 @@ describe('the overlay', () => {
     expect([overlay.fullCount, overlay.oldestFull()]).toEqual([0, null]);
   });
 
+  it('reuses the memory of a dropped file, but not under a value, an open scan or a view', () => {
+    const overlay = new Overlay(256);
+    let file = 0;
+    const nextFile = (value: string) => {
+      overlay.add(encodeJournalBatch([put('a', value), put('b', value)]), ++file);
+      const memory = overlay.oldestFull()?.write('a').value?.buffer;
+      if (file > 1) overlay.dropOldest();
+      return memory;
+    };
+    const reader = overlay.over(new Tree());
+    nextFile('1');
+    const value = reader.get('a');
+    expect(new Set(['2', '3', '4', '5'].map(nextFile)).size).toBe(2);
+    expect(value).toEqual(utf8Encode('1'));
+    const scan = reader.scan(everything)[Symbol.iterator]();
+    scan.next();
+    for (const later of ['6', '7']) nextFile(later);
+    expect([scan.next().value, scan.next().done]).toEqual([put('b', '5'), true]);
+    const view = overlay.viewOver(new Tree());
+    for (const later of ['8', '9']) nextFile(later);
+    expect(content(view)).toBe('a=7 b=7');
+  });
+
   it('has for the tree what the oldest full file says of keys that no other full one writes', () => {
-    const overlay = new Overlay();
+    const overlay = new Overlay(256);
     overlay.add(encodeJournalBatch([put('a', '1'), put('b', '1'), put('a', '2'), remove('c'), put('d', '1')]), 1);
     overlay.add(encodeJournalBatch([put('b', '2')]), 2);
     overlay.add(encodeJournalBatch([put('d', '3')]), 3);
@@ -76,7 +99,7 @@ describe('the overlay', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const random = new SeededRandom(seed);
       const tree = new Tree();
-      const overlay = new Overlay();
+      const overlay = new Overlay(256);
       let model = new Map<string, string>();
       let [file, carried]: [number, StorageWrite[]] = [1, []];
       const views: { readonly view: StorageReader; readonly then: string }[] = [];

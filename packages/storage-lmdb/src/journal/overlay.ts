@@ -1,7 +1,15 @@
+import { Buffer } from 'node:buffer';
 import { compareText } from '@skerry/base';
-import { OrderedMap, scanOver, type StorageRange, type StorageReader, type StorageWrite } from '@skerry/replica';
+import {
+  OrderedMap,
+  scanOver,
+  type StorageRange,
+  type StorageReader,
+  type StorageRecord,
+  type StorageWrite,
+} from '@skerry/replica';
 import type { JournalBatch } from './batch.ts';
-import { PlaceTable, type Place } from './place-table.ts';
+import { PlaceTable, type Memory, type Place } from './place-table.ts';
 
 type Layer = OrderedMap<Place>;
 
@@ -10,7 +18,11 @@ interface File {
   readonly file: number;
   /** Newest first. There are several where views were opened: each has kept what there was. */
   layers: readonly Layer[];
+  /** Holds the file's batches side by side. */
+  readonly memory: Memory;
   bytes: number;
+  /** A view may read the memory for any length of time. */
+  isViewed: boolean;
 }
 
 /** A view copies a newest layer of up to so many keys. A larger one it takes as it is, and later writes go to a new one. */
@@ -21,15 +33,28 @@ export interface FullFile {
   readonly file: number;
   /** In no order; without those that a newer full file writes, too. */
   keys(): Iterable<string>;
+  /** The value is valid until the file is dropped. */
   write(key: string): StorageWrite;
 }
 
-/** What the journal has and the tree may not have yet. It is read before the tree. */
+/**
+ * What the journal has and the tree may not have yet. It is read before the tree.
+ *
+ * The memory of a file is reused for a later one, because V8 collects the whole heap for every 64 MiB of long-lived buffers that are
+ * allocated. Readers therefore get copies.
+ */
 export class Overlay {
+  readonly #fileBytes: number;
+  #spare: Memory | null = null;
+  #openScans = 0;
   /** Newest first. */
   #files: readonly File[] = [];
   /** Those of all files, newest first. Only the first one changes. */
   #layers: readonly Layer[] = [];
+
+  constructor(fileBytes: number) {
+    this.#fileBytes = fileBytes;
+  }
 
   /** Files that are full, and not yet in the tree. */
   get fullCount(): number {
@@ -40,22 +65,21 @@ export class Overlay {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Null: the key is deleted; undefined: only the tree knows. */
-  get(key: string): Uint8Array | null | undefined {
-    return find(this.#layers, key);
-  }
-
   /** The batch is durable, in that file. */
-  add({ content, keys, places }: JournalBatch, file: number): void {
-    if (this.#files[0]?.file !== file) this.#setFiles([{ file, layers: [newLayer()], bytes: 0 }, ...this.#files]);
-    (this.#files[0] as File).bytes += content.length;
+  add({ content, keys, places }: JournalBatch, number: number): void {
+    const file = this.#files[0]?.file === number ? this.#files[0] : this.#addFile(number);
     const top = this.#layers[0] as Layer;
-    const memory = { bytes: content, buffer: content.buffer, byteOffset: content.byteOffset };
+    // A file that was made for a large batch, or with another setting, can be larger.
+    const fits = file.bytes + content.length <= file.memory.bytes.length;
+    const memory = fits ? file.memory : memoryOf(content);
+    const start = fits ? file.bytes : 0;
+    if (fits) memory.bytes.set(content, start);
+    file.bytes += content.length;
     // The table copies the numbers, so one object serves for all keys.
     const place = { memory, keyBytes: 0, at: 0, length: 0 };
     for (let i = 0; i < keys.length; i++) {
       place.keyBytes = places[3 * i] as number;
-      place.at = places[3 * i + 1] as number;
+      place.at = start + (places[3 * i + 1] as number);
       place.length = places[3 * i + 2] as number;
       top.set(keys[i] as string, place);
     }
@@ -80,18 +104,22 @@ export class Overlay {
 
   /** The tree has it. */
   dropOldest(): void {
+    const oldest = this.#files.at(-1);
+    if (oldest?.isViewed === false && this.#openScans === 0) this.#spare = oldest.memory;
     this.#setFiles(this.#files.slice(0, -1));
   }
 
   /** What is here over `tree`, as both are when they are asked. */
   over(tree: StorageReader): StorageReader {
-    return readerOver(() => this.#layers, tree);
+    const reader = readerOver(() => this.#layers, tree);
+    return { get: (key) => reader.get(key), scan: (range) => this.#scan(reader, range) };
   }
 
   /** What is here now over `tree`; what comes later does not show. */
   viewOver(tree: StorageReader): StorageReader {
     const [newest] = this.#files;
     if (newest === undefined) return tree;
+    for (const file of this.#files) file.isViewed = true;
     if ((this.#layers[0] as Layer).size > copiedMax) {
       newest.layers = [newLayer(), ...newest.layers];
       this.#setFiles(this.#files);
@@ -103,10 +131,31 @@ export class Overlay {
     return readerOver(() => layers, tree);
   }
 
+  *#scan(reader: StorageReader, range: StorageRange): Iterable<StorageRecord> {
+    this.#openScans++;
+    try {
+      yield* reader.scan(range);
+    } finally {
+      this.#openScans--;
+    }
+  }
+
+  #addFile(number: number): File {
+    const memory = this.#spare ?? memoryOf(Buffer.allocUnsafeSlow(this.#fileBytes));
+    this.#spare = null;
+    const file = { file: number, layers: [newLayer()], memory, bytes: 0, isViewed: false };
+    this.#setFiles([file, ...this.#files]);
+    return file;
+  }
+
   #setFiles(files: readonly File[]): void {
     this.#files = files;
     this.#layers = files.flatMap(({ layers }) => layers);
   }
+}
+
+function memoryOf({ buffer, byteOffset, length }: Uint8Array): Memory {
+  return { bytes: new Uint8Array(buffer, byteOffset, length), buffer, byteOffset };
 }
 
 function isInAny(layers: readonly Layer[], key: string): boolean {
@@ -122,12 +171,12 @@ function readerOver(layersNow: () => readonly Layer[], tree: StorageReader): Sto
   return {
     get: (key) => {
       const found = find(layersNow(), key);
-      return found === undefined ? tree.get(key) : (found ?? undefined);
+      return found === undefined ? tree.get(key) : found?.slice();
     },
     scan: (range) => {
       if (compareText(range.from, range.to) >= 0 || range.limit === 0) return [];
       const layers = layersNow();
-      return scanOver(tree, range, keysIn(layers, range), (key) => find(layers, key) ?? null);
+      return scanOver(tree, range, keysIn(layers, range), (key) => find(layers, key)?.slice() ?? null);
     },
   };
 }

@@ -51,7 +51,8 @@ export class MemoryTree implements Tree {
     return this.submit([{ key: stateKey, value: utf8Encode(JSON.stringify(state)) }]);
   }
 
-  submit(batch: readonly StorageWrite[]): Promise<void> {
+  submit(given: readonly StorageWrite[]): Promise<void> {
+    const batch = given.map(({ key, value }) => ({ key, value: value?.slice() ?? null }));
     this.#last = this.#last.then(async () => {
       this.#doing = batch;
       this.onStep();

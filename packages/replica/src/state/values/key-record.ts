@@ -15,7 +15,7 @@ import {
 /** What the state machine holds for one key: a value of any type, or the tombstone of one. */
 export interface KeyRecord {
   readonly value: Value;
-  /** The lease that the key hangs on; of this region alone. */
+  /** The lease that the key is attached to, which only this region knows. */
   readonly lease: string | null;
   /**
    * The value's stamp was fixed by a leader, above or below the one that its writer gave it, which is this: whoever saw the
@@ -51,7 +51,11 @@ const hasGiven = 2;
 const hasRevisions = 4;
 const hasLockIndex = 8;
 
-export function encodeKeyRecord(record: KeyRecord, slab: Slab = stagedSlab): Uint8Array {
+export function encodeKeyRecord(record: KeyRecord): Uint8Array {
+  return writeKeyRecord(record, stagedSlab).finish();
+}
+
+export function writeKeyRecord(record: KeyRecord, slab: Slab | null = null): ByteWriter {
   const writer = new ByteWriter(152 + registerBytes(record) + (record.lease?.length ?? 0), slab);
   const { revisions, lockIndex = 0 } = record;
   writer.u8(
@@ -66,7 +70,7 @@ export function encodeKeyRecord(record: KeyRecord, slab: Slab = stagedSlab): Uin
     writer.varint(revisions.modRevision).varint(revisions.createRevision).varint(revisions.changeCount);
   if (lockIndex !== 0) writer.varint(lockIndex);
   encodeValue(writer, record.value);
-  return writer.finish();
+  return writer;
 }
 
 /** The size of the register's value, if the record has one. */

@@ -46,7 +46,7 @@ function textOf(record: KeyRecord | null): string | null {
   return bytes === null ? null : utf8Decode(bytes);
 }
 
-function made(): { memory: Memory; records: KeyRecords; store: StagedStore; save: () => void } {
+function made(): { memory: Memory; records: KeyRecords; save: () => void } {
   const memory = new Memory();
   const store = new StagedStore(memory);
   const save = (): void => {
@@ -57,7 +57,7 @@ function made(): { memory: Memory; records: KeyRecords; store: StagedStore; save
     memory.flushOne();
     store.durable(batch.id);
   };
-  return { memory, records: new KeyRecords(keys, store, () => true), store, save };
+  return { memory, records: new KeyRecords(keys, store, () => true), save };
 }
 
 /** A storage in which the tree has `a`. */
@@ -108,8 +108,8 @@ describe('the records of keys', () => {
     expect(textOf(viewKeyRecord(memory.get(keys.user('a')) as Uint8Array))).toBe('10');
   });
 
-  it('match a plain map through admissions, evictions, deletes and saves', () => {
-    const { records, store, save } = made();
+  it('match a plain map through writes, deletes and saves', () => {
+    const { records, save } = made();
     const random = new SeededRandom(1);
     const model = new Map<string, string>();
     for (let step = 0; step < 20_000; step++) {
@@ -117,7 +117,6 @@ describe('the records of keys', () => {
       const dice = random.uint32() % 100;
       if (dice < 50) expect(textOf(records.read(key))).toBe(model.get(key) ?? null);
       else if (dice < 90) {
-        if (dice < 52) store.cache.charge(largeBytes);
         records.put(key, recordOf(String(step)));
         model.set(key, String(step));
       } else if (dice < 94) {
@@ -133,6 +132,7 @@ describe('the records of keys', () => {
     for (const key of ['a', 'b', 'a', 'b']) records.read(key);
     save();
     for (let i = 0; i < 2; i++) records.put('b', recordOf(new Uint8Array(largeBytes)));
+    save();
     expect(textOf(records.read('a'))).toBe('0');
     expect(memory.gets).toBe(1);
   });
