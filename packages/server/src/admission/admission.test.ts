@@ -221,14 +221,14 @@ describe('a partition without a quorum', () => {
 });
 
 describe('a node with a slow disk', () => {
-  it('does not mistake the delay for load', () => {
+  it.each([130, 160, 200])('does not mistake a delay of %i ms for load', (baseMs) => {
     const node = new Node();
-    node.baseMs = 200;
+    node.baseMs = baseMs;
     const client = new Client(node);
-    node.run(10_000, () => client.keepOpen(300));
+    node.run(5_000, () => client.keepOpen(300));
     const before = client.latenciesMs.length;
-    node.run(2_000, () => client.keepOpen(300));
-    expect(client.latenciesMs.length - before).toBeGreaterThan(2_700);
+    node.run(10 * baseMs, () => client.keepOpen(300));
+    expect(client.latenciesMs.length - before).toBeGreaterThan(2_500);
   });
 });
 

@@ -24,9 +24,10 @@ export class ConcurrencyLimit {
 
   /** `overlapping` counts the requests that were in progress at some time during this one. `isReached`: the limit holds requests back. */
   sample(serviceMs: number, { overlapping, busyClients, isShared, isReached }: Sample): void {
-    // A delay is not caused by load if the request ran alone, or if the lowest limit has not cured it. Other slow responses, such as the
-    // first ones of a burst on cold code, must not raise the target.
-    const isUnloaded = overlapping <= 1 || (this.value <= limitMin && overlapping <= 2 * limitMin);
+    // A delay is not caused by load if the request ran alone, or if a low limit has not cured it. Other slow responses, such as the
+    // first ones of a burst on cold code, must not raise the target. Learning goes on above the lowest limit: a target that stopped
+    // just above the delay would leave the limit almost no room to grow.
+    const isUnloaded = overlapping <= 1 || Math.max(this.value, overlapping) <= 2 * limitMin;
     if (isUnloaded || serviceMs < this.#baseMs) this.#baseMs += (serviceMs - this.#baseMs) / 8;
     // A request waits for the batch before it, and then for its own.
     const targetMs =
