@@ -103,7 +103,8 @@ export class RecordTable {
   save(batch: number): StorageWrite[] {
     const from = this.#unsavedFrom;
     const writes: StorageWrite[] = [];
-    if (from !== null && this.dirtyCount > 0) {
+    // A save counts even if all its records are superseded, because its end lets the owner forget their keys.
+    if (from !== null) {
       this.#visit(from, (segment, at) => {
         if (segment.bytes[at] !== dirty) return;
         segment.bytes[at] = clean;

@@ -1,5 +1,5 @@
 import { randomInt, randomPick, SeededRandom, utf8Decode, utf8Encode } from '@skerry/base';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { StorageReader } from '../ports/storage.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { StagedStore } from './staged-store.ts';
@@ -70,6 +70,21 @@ it('holds no write in its overlay once all is durable', () => {
   expect(store.get('s/a')).toEqual(utf8Encode('2'));
   store.durable(store.takeBatch()?.id ?? 0);
   expect(store.get('s/a')).toBeUndefined();
+});
+
+it('forgets the keys of registers that were deleted before their save', () => {
+  const memory = new MemoryStorage();
+  const store = new StagedStore(memory);
+  for (let round = 0; round < 10; round++) {
+    store.deferRegister(`s/0000/0/k/${round}`, utf8Encode('1'));
+    expect(read(store)).toHaveLength(1);
+    store.deferDelete(`s/0000/0/k/${round}`);
+    store.promoteDeferred();
+    store.durable(store.takeBatch()?.id ?? 0);
+  }
+  const lookUps = vi.spyOn(memory, 'get');
+  expect(read(store)).toEqual([]);
+  expect(lookUps).not.toHaveBeenCalled();
 });
 
 it.each([
