@@ -52,7 +52,7 @@ export const obstacleOfFeature: Readonly<Record<string, string | null>> = {
   [idempotencyFeature]:
     'HTTP writes have used an Idempotency-Key. Stop sending the header, and run this version until the keys have expired ' +
     '(clientLimits.idempotencyKeepMs) and newer writes have replaced them in the Raft log (limits.logKeepEntries)',
-  [revisionsFeature]: `the region has recorded history, or has stored an etcd lease, a Consul session or flags. ${isPermanent}`,
+  [revisionsFeature]: `the region has recorded history (the default in a new region), or has stored an etcd lease, a Consul session or flags. ${isPermanent}`,
   [flagsFeature]: `values were written with Consul's flags. ${isPermanent}`,
   [lockRegionsFeature]: `the cluster has had a lock-region rule, or a node of the region has had the etcd or Consul API enabled. ${isPermanent}`,
 };
