@@ -174,8 +174,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/turn/restored.ts',
-        find: 'return origin !== 0 && this',
-        replace: 'return origin === -1 && this',
+        find: 'return origin !== 0;',
+        replace: 'return origin === -1;',
       },
     ],
     bench: returningRegions,

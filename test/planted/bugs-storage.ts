@@ -52,8 +52,8 @@ export const storageBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/store/staged-store.ts',
-        find: 'if (!isOvertaken) this.#overlay.delete(key);',
-        replace: 'this.#overlay.delete(key);',
+        find: 'if (!staged.isOvertaken) this.#overlay.delete(staged.key);',
+        replace: 'this.#overlay.delete(staged.key);',
       },
     ],
     bench: tests('packages/replica/src/store/staged-store.test.ts'),
