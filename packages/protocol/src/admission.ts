@@ -47,6 +47,11 @@ const localQueue = 0;
 const listQueue = 1;
 const firstPartitionQueue = 2;
 
+/** The initial partition of a queue, or null if it serves all of them. */
+export function partitionOfQueue(queue: number): number | null {
+  return queue < firstPartitionQueue ? null : queue - firstPartitionQueue;
+}
+
 /** A late renewal loses a lock, so renewals are never queued or rejected for load. */
 export function isRenewal({ kind }: Operation | ControlOperation): boolean {
   return kind === 'leaseKeepAlive' || kind === 'renewLeases';

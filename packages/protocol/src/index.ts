@@ -32,7 +32,7 @@ export {
   withoutAddedFields,
 } from './added-fields.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
-export { creditDefault, isRenewal, queueOf, ShedPolicy } from './admission.ts';
+export { creditDefault, isRenewal, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';
 export { answerSchema, clientMessageSchema, jsonSchemaOf, operationSchema, serverMessageSchema } from './schemas.ts';
 export {

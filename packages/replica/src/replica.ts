@@ -498,6 +498,11 @@ export class Replica {
     return this.#turn.regionKnows(feature);
   }
 
+  /** The time since this node applied a consistent write of another node's client in an initial partition, or in any if null. */
+  msSinceOtherWriter(partition: number | null): number {
+    return this.#turn.otherWriters.msSince(partition);
+  }
+
   /** The features that the region's logs and state depend on, as far as this node has applied them. */
   featuresInUse(): readonly string[] {
     return this.#partitions.flatMap(({ state }) => [...state.header.features]);

@@ -1,5 +1,5 @@
 import { assertPresent, Latencies, Latency, NumberTable } from '@skerry/base';
-import { parseTicket, partitionOf, queueOf, type RequestMessage } from '@skerry/protocol';
+import { parseTicket, partitionOf, partitionOfQueue, queueOf, type RequestMessage } from '@skerry/protocol';
 import {
   epochFeature,
   type Answer,
@@ -29,6 +29,8 @@ export interface RequestTarget {
   watchProgress?(handle: RequestHandle): void;
   /** Every member of the region supports the feature. */
   regionKnows?(feature: string): boolean;
+  /** The time since the node applied a write of another node's client in an initial partition, or in any if null. */
+  msSinceOtherWriter?(partition: number | null): number;
 }
 
 export interface OpenRequestsOptions extends Pick<AdmissionHost<OpenRequest>, 'nowMs' | 'later'> {
@@ -210,7 +212,10 @@ export class OpenRequests {
     const queue = (this.#queues[id] ??= new AdmissionQueue({
       nowMs: this.#options.nowMs,
       later: this.#options.later,
-      isShared: (nowMs) => nowMs < this.#sharedUntilMs,
+      sharing: (nowMs) => {
+        if (nowMs < this.#sharedUntilMs) return 'local';
+        return (this.#target.msSinceOtherWriter?.(partitionOfQueue(id)) ?? sharedMs) < sharedMs ? 'remote' : 'none';
+      },
       start: (open, nowMs) => {
         this.queueTime.observe(nowMs - open.arrivedMs);
         this.#authorize(open, nowMs);

@@ -12,6 +12,7 @@ import { HistoryDefault } from './history-default.ts';
 import { KnownFeatures } from './known-features.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
+import { OtherWriters } from './other-writers.ts';
 import { Restored } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
 import { Schedule } from './schedule.ts';
@@ -66,6 +67,7 @@ export class Turn {
   readonly commitLatency: Latency = new Latency();
   readonly clocks: Clocks = new Clocks(this);
   readonly roundTrips: RoundTrips = new RoundTrips(this);
+  readonly otherWriters: OtherWriters = new OtherWriters(this);
   readonly link: LinkOutbox = new LinkOutbox();
   /**
    * Moves the applied state of all partitions into the next batch. All at once, since the deferred writes of one

@@ -111,9 +111,9 @@ export class Writes {
 
   /** This node applied a command. */
   applied(id: CommandId, result: CommandResult): void {
-    if (this.#waiting.size === 0) return;
-    const write = this.#waiting.find(id);
+    const write = this.#waiting.size === 0 ? null : this.#waiting.find(id);
     if (write !== null) this.#answer(this.#waiting.end(write), result);
+    else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.applied(this.#partition.id);
   }
 
   /** A snapshot replaced the state: results of entries that this node never saw are in it. */

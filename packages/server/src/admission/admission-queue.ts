@@ -1,6 +1,6 @@
 import { Fifo } from '@skerry/base';
 import { creditDefault, ShedPolicy } from '@skerry/protocol';
-import { ConcurrencyLimit } from './concurrency-limit.ts';
+import { ConcurrencyLimit, type Sharing } from './concurrency-limit.ts';
 
 /** The part of a request's record that admission control uses. */
 export interface Admitted<R extends Admitted<R>> {
@@ -37,8 +37,8 @@ export class Flow<R extends Admitted<R>> {
 export interface AdmissionHost<R> {
   nowMs(): number;
   later(delayMs: number, run: () => void): void;
-  /** True if more than one client has used the node recently. */
-  isShared(nowMs: number): boolean;
+  /** Whether more than one client has been active recently. */
+  sharing(nowMs: number): Sharing;
   start(request: R, nowMs: number): void;
   reject(request: R, nowMs: number): void;
 }
@@ -144,7 +144,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
     this.#limit.sample(serviceMs, {
       overlapping: this.#finishedCount + this.#startedCount - request.finishedBefore,
       busyClients: this.#busyClients,
-      isShared: this.#host.isShared(respondedMs),
+      sharing: this.#host.sharing(respondedMs),
       isReached:
         Math.max(this.#demand, this.#demandBefore, this.#startedCount + this.#waitingCount) >= this.#limit.value,
     });

@@ -20,6 +20,8 @@ class Node {
   nowMs = 0;
   perMs = 2;
   baseMs = 2;
+  /** Clients of other nodes write to this partition. */
+  sharedPartition = -1;
   isStuck: (request: ClientRequest) => boolean = () => false;
   readonly started: ClientRequest[] = [];
   readonly requests: OpenRequests;
@@ -33,7 +35,8 @@ class Node {
     };
     const later = (delayMs: number, run: () => void): void =>
       void this.#timers.push({ dueMs: this.nowMs + delayMs, run });
-    const target = { request, cancel: () => {}, watchReady: () => {} };
+    const msSinceOtherWriter = (partition: number | null) => (partition === this.sharedPartition ? 0 : Infinity);
+    const target = { request, cancel: () => {}, watchReady: () => {}, msSinceOtherWriter };
     this.requests = new OpenRequests(target, { partitionCount, nowMs: () => this.nowMs, later });
   }
 
@@ -138,6 +141,29 @@ describe('a node with more requests than it can serve', () => {
     expect(node.requests.queuedCount).toBe(0);
   });
 
+  it('leaves a lone client a full batch when rounds become slow', () => {
+    const node = new Node();
+    const client = new Client(node);
+    node.perMs = 100;
+    node.run(200, () => client.keepOpen(250));
+    node.baseMs = 200;
+    const before = client.latenciesMs.length;
+    node.run(2_000, () => client.keepOpen(250));
+    expect(client.latenciesMs.length - before).toBeGreaterThan(2_200);
+  });
+
+  it.each([
+    [0, true],
+    [1, false],
+  ])('keeps the delay short for clients of other nodes if they write to partition %i: %s', (partition, isShort) => {
+    const node = new Node();
+    const client = new Client(node);
+    node.sharedPartition = partition;
+    node.run(3_000, () => client.keepOpen(1_000));
+    const delayMs = (1_000 - node.requests.queuedCount) / node.perMs;
+    expect(delayMs < 70).toBe(isShort);
+  });
+
   it('starves no client among thousands of light ones', () => {
     const node = new Node();
     const clients = Array.from({ length: 1_000 }, () => new Client(node));
@@ -162,7 +188,7 @@ describe('a node with more requests than it can serve', () => {
     client.send(1_500, 1_000);
     node.run(1_000);
     expect([client.latenciesMs.length, client.rejected]).toEqual([1_500, 0]);
-    expect(node.started.at(-1)?.timeoutMs).toBeLessThan(400);
+    expect(node.started.at(-1)?.timeoutMs).toBeLessThan(500);
   });
 
   it('rejects no blocking request, keeps their order, and then needs no timer', () => {

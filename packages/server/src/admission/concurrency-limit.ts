@@ -2,15 +2,23 @@ const limitMin = 8;
 /** A burst on an idle node starts with this many requests, because nothing is known yet of what they cost. */
 const limitInitial = 32;
 const limitMax = 4_096;
-/**
- * How long admitted requests may delay each other: per busy client, in all, and on a node with only one client. One loud client thus
- * adds little to the latency of the others, while a client that delays nobody else gets large batches.
- */
+/** How long admitted requests may delay those of other clients: per busy client, and in all. */
 const delayMsPerClient = 15;
-const delayMsMax = 50;
-const delayMsAlone = 100;
+const delayMsShared = 50;
+/**
+ * A client that delays nobody else gets large batches. When the CPU is short, a round takes long whatever is in it, and a lower limit
+ * only lowers the throughput. The allowed delay therefore rises as the limit falls toward one full batch.
+ */
+const delayMsAloneMin = 100;
+const delayMsAloneMax = 300;
+const fullBatch = 256;
 /** The most that one response adds to the limit. After a full round of responses, the limit has changed by this factor. */
 const gain = 0.75;
+/** Responses report a delay one round late, so the limit overshoots. It grows more slowly where that would delay other clients. */
+const growthShared = 1 / 2;
+
+/** Who else uses a queue: nobody, only clients of other nodes, or clients of this node. */
+export type Sharing = 'none' | 'remote' | 'local';
 
 /**
  * How many requests of one queue may be in progress. More would finish no sooner, and would delay Raft and other clients inside the
@@ -21,18 +29,18 @@ export class ConcurrencyLimit {
   value: number = limitInitial;
   /** The service time without load: the disk, and the round trip to the other replicas. */
   #baseMs = 0;
+  /** The limit has reached its minimum, and has not doubled since. */
+  #isAtBottom = false;
 
-  /** `overlapping` counts the requests that were in progress at some time during this one. `isReached`: the limit holds requests back. */
-  sample(serviceMs: number, { overlapping, busyClients, isShared, isReached }: Sample): void {
-    // A delay is not caused by load if the request ran alone, or if a low limit has not cured it. Other slow responses, such as the
-    // first ones of a burst on cold code, must not raise the target. Learning goes on above the lowest limit: a target that stopped
-    // just above the delay would leave the limit almost no room to grow.
-    const isUnloaded = overlapping <= 1 || Math.max(this.value, overlapping) <= 2 * limitMin;
+  sample(serviceMs: number, { overlapping, busyClients, sharing, isReached }: Sample): void {
+    // A delay is not caused by load if the request ran alone, or if the lowest limit has not cured it. Other slow responses, such as the
+    // first ones of a burst on cold code, must not raise the target.
+    this.#isAtBottom = this.value <= (this.#isAtBottom ? 2 * limitMin : limitMin);
+    const isUnloaded = overlapping <= (this.#isAtBottom ? 2 * limitMin : 1);
     if (isUnloaded || serviceMs < this.#baseMs) this.#baseMs += (serviceMs - this.#baseMs) / 8;
     // A request waits for the batch before it, and then for its own.
-    const targetMs =
-      2 * this.#baseMs + (isShared ? Math.min(delayMsMax, delayMsPerClient * busyClients) : delayMsAlone);
-    const change = gain * Math.max(-0.5, 1 - serviceMs / targetMs);
+    const room = 1 - serviceMs / (2 * this.#baseMs + this.#allowedDelayMs(sharing, busyClients));
+    const change = gain * Math.max(-0.5, room > 0 && sharing !== 'none' ? growthShared * room : room);
     if (change < 0 || isReached) this.value = Math.min(limitMax, Math.max(limitMin, this.value + change));
   }
 
@@ -42,11 +50,25 @@ export class ConcurrencyLimit {
     this.value = Math.max(limitInitial, 0.9 * this.value);
     return true;
   }
+
+  #allowedDelayMs(sharing: Sharing, busyClients: number): number {
+    switch (sharing) {
+      case 'none':
+        return Math.max(delayMsAloneMin, delayMsAloneMax * Math.min(1, fullBatch / this.value));
+      case 'remote':
+        // Any number of the other nodes' clients may be busy.
+        return delayMsShared;
+      case 'local':
+        return Math.min(delayMsShared, delayMsPerClient * busyClients);
+    }
+  }
 }
 
 interface Sample {
+  /** The requests that were in progress at some time during this one. */
   readonly overlapping: number;
   readonly busyClients: number;
-  readonly isShared: boolean;
+  readonly sharing: Sharing;
+  /** The limit holds requests back. */
   readonly isReached: boolean;
 }

@@ -187,6 +187,10 @@ export class FakeReplica implements ReplicaLike {
     return [];
   }
 
+  msSinceOtherWriter(): number {
+    return Infinity;
+  }
+
   regionKnows(): boolean {
     return true;
   }

@@ -52,6 +52,7 @@ export class Front implements ConnectionHost {
         request: (handle, request) => machine.replica?.request(firstHandle + handle, request, machine.now),
         cancel: (handle) => machine.replica?.cancel(firstHandle + handle),
         watchReady: (handle) => machine.replica?.watchReady(firstHandle + handle, machine.now),
+        msSinceOtherWriter: (partition) => machine.replica?.msSinceOtherWriter(partition) ?? Infinity,
       },
       {
         partitionCount: plan.partitionCount,
