@@ -247,6 +247,18 @@ describe('a partition without a quorum', () => {
 });
 
 describe('a node with a slow disk', () => {
+  it.each([60, 130, 200])('does not mistake a delay of %i ms for load when it has two clients', (baseMs) => {
+    const node = new Node();
+    node.baseMs = baseMs;
+    const clients = [new Client(node), new Client(node)];
+    const run = (rounds: number) => {
+      node.run(rounds * baseMs, () => clients.forEach((client) => client.keepOpen(50)));
+      return clients.reduce((sum, { latenciesMs }) => sum + latenciesMs.length, 0);
+    };
+    const before = run(40);
+    expect(run(10) - before).toBeGreaterThan(900);
+  });
+
   it.each([130, 160, 200])('does not mistake a delay of %i ms for load', (baseMs) => {
     const node = new Node();
     node.baseMs = baseMs;
