@@ -1,7 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { replicaId, type ReplicaId } from '@skerry/base';
+import { replicaId, replicaIdMax, type ReplicaId } from '@skerry/base';
 import { StorageCorruptError } from '@skerry/replica';
 import type { Environment } from './environment.ts';
 import { StorageOpenError } from './errors.ts';
@@ -95,16 +95,19 @@ function parseIdentity(text: string, where: string): StorageIdentity {
     throw new StorageCorruptError(`the identity in ${where} is not valid JSON`, where);
   }
   const found = identity.formatVersion;
+  if (typeof found !== 'number') throw new StorageCorruptError(`the identity in ${where} has no format version`, where);
   if (found !== formatVersion && found !== formatUncompressed && found !== formatWithoutJournal) {
     throw new StorageOpenError(
       'FORMAT_VERSION',
-      `the data directory has format ${String(found)}, but this version of Skerry supports only formats ${formatWithoutJournal} to ${formatVersion}. ` +
+      `the data directory has format ${found} according to ${where}, but this version of Skerry supports only formats ${formatWithoutJournal} to ${formatVersion}. ` +
         'The directory was not changed, and the version that created it can still open it. See docs/upgrading.md',
     );
   }
   const { replica, incarnation, createdMs } = identity;
-  if (!Number.isInteger(replica) || typeof incarnation !== 'string' || typeof createdMs !== 'number') {
-    throw new StorageCorruptError(`the identity in ${where} is incomplete`, where);
+  const isReplicaId =
+    typeof replica === 'number' && Number.isInteger(replica) && replica >= 0 && replica <= replicaIdMax;
+  if (!isReplicaId || typeof incarnation !== 'string' || typeof createdMs !== 'number') {
+    throw new StorageCorruptError(`the identity in ${where} is incomplete or invalid`, where);
   }
-  return { replica: replicaId(replica as number), incarnation, createdMs, formatVersion: found };
+  return { replica: replicaId(replica), incarnation, createdMs, formatVersion: found };
 }
