@@ -114,6 +114,7 @@ async function diverge(
     const response = name.endsWith('HTTP')
       ? await fetch(urlOf('east', `kv/${key}`), { method: 'PUT', body: 'new' })
       : null;
+    expect(response?.ok).not.toBe(false);
     const { version } = response === null ? await east.set(key, 'new') : ((await response.json()) as Body);
     const session = { 'skerry-session': response?.headers.get('skerry-session') ?? '' };
     return {

@@ -1,9 +1,10 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ClientRequest, ValueChange } from '@skerry/api';
 import type { Partition } from '../partition.ts';
+import { isSeenIn } from '../state/regions/seen-in.ts';
 import type { Turn } from '../turn/turn.ts';
 import { behindOf } from '../writes/answers.ts';
-import { isKeyRead, isLocalWrite } from './scope.ts';
+import { afterOf, isKeyRead, isLocalWrite } from './scope.ts';
 import type { SubRequests } from './sub-requests.ts';
 
 /** The number of nodes that store a write while it cannot be promoted. */
@@ -38,17 +39,23 @@ export class HintedHandoff {
   }
 
   /** Returns false if the request has to wait for a replica. */
-  serve(
-    { after: _, ...request }: ClientRequest,
-    [id, ...others]: readonly PartitionId[],
-    callbacks: Callbacks,
-  ): boolean {
+  serve(given: ClientRequest, [id, ...others]: readonly PartitionId[], callbacks: Callbacks): boolean {
+    const { after: _, ...request } = given;
     const { operation } = request;
     if (id === undefined || others.length > 0) return false;
     if (isKeyRead(operation) && !operation.consistent) this.#read({ ...request, operation }, id, callbacks);
     else if (!isLocalWrite(operation) || (operation.kind === 'update' && removesSeen(operation.change))) return false;
-    else this.#serveHere(request, id, callbacks);
+    else if (!this.#namesPartition(given, id)) this.#serveHere(request, id, callbacks);
+    else this.#serveHere(request, id, { ...callbacks, onAnswer: (answer) => callbacks.onAnswer(behindOf(answer)) });
     return true;
+  }
+
+  /** Only a replica can wait for the session's writes in the partition, so this node's timestamp may be lower than theirs (I13). */
+  #namesPartition(request: ClientRequest, id: PartitionId): boolean {
+    const { slices } = this.#turn;
+    const root = id % slices.roots;
+    const marks = afterOf(request, root)?.partitions.find(({ partition }) => partition === root);
+    return marks !== undefined && isSeenIn(marks, slices.of(id), slices.roots);
   }
 
   #read(request: ClientRequest & { operation: { kind: 'get' | 'read' } }, id: PartitionId, callbacks: Callbacks): void {
