@@ -36,7 +36,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     pendingBytesMax: 'Maximum total size of those pending writes, which are also kept in memory.',
     logKeepEntries: 'Applied Raft log entries retained per partition for slow followers and resuming watches.',
     logKeepBytes:
-      'Size limit for those retained entries, and per node for overwritten values that watches have yet to send.',
+      'Size limit for those retained entries, and per node for overwritten values that watches have yet to send. A leader retains up to 16 times as much while a follower catches up from a snapshot.',
     ledgerCountMax: 'Maximum conflict ledger records per partition. The oldest are dropped first.',
     ledgerAgeMs: 'Retention of conflict ledger records.',
     historyAgeMs: 'How long a change stays in the history.',

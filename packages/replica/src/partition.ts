@@ -32,6 +32,7 @@ import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
 import { carryOut, type AfterDisk } from './after-disk.ts';
 import { LinkCounters } from './group/core.ts';
+import { LogRetention } from './group/log-retention.ts';
 
 export interface PartitionOptions {
   readonly id: PartitionId;
@@ -79,6 +80,7 @@ export class Partition implements OfflineCore {
   readonly #reads: Reads;
   readonly #sender: SnapshotSender;
   readonly log: StoredLog;
+  readonly #retention: LogRetention;
   readonly #events: PartitionEvents<Partition>;
   readonly #committed: Committed;
   #generation: number;
@@ -93,11 +95,15 @@ export class Partition implements OfflineCore {
     this.#events = events;
     turn.schedule.add(id);
     this.#committed = new Committed(turn);
-    this.#sender = new SnapshotSender(turn, id, (to, ok) => this.raft.reportSnapshot(to, ok));
+    this.#sender = new SnapshotSender(turn, id, {
+      onProgress: (to, index) => this.#retention.hold(to, index),
+      onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
+    });
     const { generation, state, log, raft } = openGroup(turn, id, () => this.#sender.newest());
     this.#generation = generation;
     this.state = state;
     this.log = log;
+    this.#retention = new LogRetention(turn, log);
     this.#raft = raft;
     this.#raftTick = turn.schedule.ticks;
     this.config = state.header.config;
@@ -526,7 +532,7 @@ export class Partition implements OfflineCore {
   }
 
   #compactIfDue(): void {
-    const to = Math.min(this.appliedDurable, this.log.surplusEnd(this.turn.options.limits));
+    const to = Math.min(this.appliedDurable, this.#retention.droppableEnd(this.#raft));
     if (to < this.log.firstIndex()) return;
     this.log.compact(logIndex(to));
     this.raft.compacted(logIndex(to));

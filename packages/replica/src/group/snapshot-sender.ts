@@ -18,6 +18,12 @@ interface Transfer {
   lastProgressMs: number;
 }
 
+export interface TransferEvents {
+  /** The transfer of the snapshot at `index` has started, or a chunk of it was acknowledged. */
+  readonly onProgress: (to: NodeId, index: number) => void;
+  readonly onEnd: (to: NodeId, ok: boolean) => void;
+}
+
 const chunksInFlightMax = 4;
 const stalledMs = 10_000;
 
@@ -25,15 +31,15 @@ const stalledMs = 10_000;
 export class SnapshotSender {
   readonly #turn: Turn;
   readonly #partition: PartitionId;
-  readonly #onEnd: (to: NodeId, ok: boolean) => void;
+  readonly #events: TransferEvents;
   readonly #transfers: Map<NodeId, Transfer> = new Map();
   #nextId = 1;
   #prefix = '';
 
-  constructor(turn: Turn, partition: PartitionId, onEnd: (to: NodeId, ok: boolean) => void) {
+  constructor(turn: Turn, partition: PartitionId, events: TransferEvents) {
     this.#turn = turn;
     this.#partition = partition;
-    this.#onEnd = onEnd;
+    this.#events = events;
   }
 
   /** Durable state, as it would be sent now. */
@@ -47,11 +53,12 @@ export class SnapshotSender {
     const found = readMeta(view, this.#partition);
     if (found === null) {
       view.close();
-      this.#onEnd(to, false);
+      this.#events.onEnd(to, false);
       return;
     }
     const { keys, meta } = found;
     this.#prefix = keys.from;
+    this.#events.onProgress(to, meta.index);
     this.#turn.schedule.wake(this.#partition);
     this.#transfers.set(to, {
       id: this.#nextId++,
@@ -75,6 +82,7 @@ export class SnapshotSender {
     }
     current.acknowledged = Math.max(current.acknowledged, number);
     current.lastProgressMs = this.#turn.now.monoMs;
+    this.#events.onProgress(from, current.meta.index);
     if (current.lastSent && current.acknowledged === current.nextNumber - 1) this.#end(from, true);
   }
 
@@ -135,7 +143,7 @@ export class SnapshotSender {
 
   #end(to: NodeId, ok: boolean): void {
     this.#drop(to);
-    this.#onEnd(to, ok);
+    this.#events.onEnd(to, ok);
   }
 
   #drop(to: NodeId): void {

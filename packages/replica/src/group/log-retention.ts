@@ -1,0 +1,56 @@
+import type { NodeId } from '@skerry/base';
+import type { Status } from '@skerry/raft';
+import type { Turn } from '../turn/turn.ts';
+import type { StoredLog } from './stored-log.ts';
+
+/** The log may grow to this multiple of `logKeepBytes` for a follower that is catching up. */
+const heldBytesFactor = 16;
+const stalledMs = 10_000;
+/** Bounds the pause of one compaction when a long hold ends. */
+const stepEntriesMax = 16_384;
+
+interface Hold {
+  /** The follower needs the entries after this index. */
+  index: number;
+  progressMs: number;
+}
+
+/**
+ * Decides how far the log may be compacted. A follower that receives a snapshot needs the entries committed since. Without a hold, a
+ * busy leader would drop them during the transfer, and send one snapshot after another without end.
+ */
+export class LogRetention {
+  readonly #turn: Turn;
+  readonly #log: StoredLog;
+  readonly #holds: Map<NodeId, Hold> = new Map();
+
+  constructor(turn: Turn, log: StoredLog) {
+    this.#turn = turn;
+    this.#log = log;
+  }
+
+  /** The transfer of a snapshot at `index` has started or advanced. */
+  hold(follower: NodeId, index: number): void {
+    this.#holds.set(follower, { index, progressMs: this.#turn.now.monoMs });
+  }
+
+  /** The last entry that may be dropped now. Ends the holds of followers that have caught up, stalled or left. */
+  droppableEnd(raft: { status(): Status }): number {
+    const { options, now } = this.#turn;
+    const surplusEnd = this.#log.surplusEnd(options.limits);
+    let end = Math.min(surplusEnd, this.#log.firstIndex() + stepEntriesMax);
+    if (this.#holds.size === 0) return end;
+    if (this.#log.bytes > heldBytesFactor * options.limits.logKeepBytes) this.#holds.clear();
+    const { peers } = raft.status();
+    for (const [follower, { index, progressMs }] of this.#holds) {
+      const match = peers.find(({ id }) => id === follower)?.match;
+      if (match === undefined || match >= Math.max(index, surplusEnd) || now.monoMs - progressMs > stalledMs) {
+        this.#holds.delete(follower);
+        continue;
+      }
+      if (match > index) this.hold(follower, match);
+      end = Math.min(end, Math.max(index, match));
+    }
+    return end;
+  }
+}
