@@ -203,6 +203,9 @@ export class Observer {
     const { generation, generations } = this.#hashOf(machine, partition);
     const stored = generations[generation as 0 | 1];
     if (stored.header === null) return;
+    // A node that leaves a partition switches to an empty state in the other generation.
+    if (stored.header.applied === 0)
+      this.#regionLogs.deleted({ node: folderOf(machine), partition, generation: 1 - generation });
     const { applied, positions, modulus, origin } = stored.header;
     this.#ownLogs.add(origin);
     const { sum, records } = modulus === 0 ? stored : ownPart(stored, partition, modulus);

@@ -139,6 +139,14 @@ describe('I10', () => {
     expect(logs.positions(of('n2', 1), [{ origin, first: 41, applied: 41 }])).toBeNull();
   });
 
+  it('lets a node that deleted its copy rejoin from an older snapshot', () => {
+    const logs = new RegionLogChecker();
+    for (const node of ['n1', 'n2']) logs.positions(of(node), [{ origin, first: 41, applied: 40 }]);
+    logs.deleted(of('n1'));
+    expect(logs.positions(of('n1'), [{ origin, first: 31, applied: 30 }])).toBeNull();
+    expect(logs.positions(of('n2'), [{ origin, first: 31, applied: 30 }])).not.toBeNull();
+  });
+
   it('is violated by a gap', () => {
     const logs = new RegionLogChecker();
     logs.stored(of('n1'), { origin, first: 1, hashes: [1] });

@@ -30,7 +30,7 @@ interface Known {
  *
  * - the entry of one number is the same everywhere, so that order and gaps cannot hide behind another numbering;
  * - a position moves over entries that the node has, or over what a state exchange brought, and over nothing else;
- * - a position never falls.
+ * - a position never falls while the node holds the partition.
  */
 export class RegionLogChecker {
   readonly #entries: Map<string, { readonly hash: number; readonly node: string }> = new Map();
@@ -42,6 +42,11 @@ export class RegionLogChecker {
   putBack(node: string, logs: readonly number[]): void {
     for (const name of this.#known.keys()) if (name.startsWith(`${node}/`)) this.#known.delete(name);
     for (const origin of logs) this.#reused.add(origin);
+  }
+
+  /** The node has left the partition and deleted its copy. It may rejoin from a snapshot that is older than that copy. */
+  deleted(place: LogPlace): void {
+    this.#known.delete(nameOf(place));
   }
 
   /** `hashes`: of the entries from `first` on, which the node now has. */
