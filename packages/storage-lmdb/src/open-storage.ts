@@ -34,7 +34,9 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
   return openFolder(options, async (opened) => {
     const fileBytes = options.journalFileBytes ?? defaultJournalFileBytes;
     const state = await ensureJournal(opened, fileBytes).catch(tellingOfRoom(opened, 'for a journal'));
-    const journal = await Journal.open({ disk: new FolderDisk(opened.folder), state, fileBytes });
+    const disk = new FolderDisk(opened.folder);
+    await disk.removeUnfinished();
+    const journal = await Journal.open({ disk, state, fileBytes });
     const { tellFull, events } = joinFull(options.events);
     const tree = treeOf({ ...opened, identity: { ...opened.identity, formatVersion } }, { ...options, events });
     return new JournalStorage({

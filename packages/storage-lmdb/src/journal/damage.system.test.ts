@@ -152,3 +152,10 @@ it('a last record that rots so that a crash could have done it takes no part of 
   expect(['k1', 'k2', 'k13'].map((key) => again.get(key)?.[0])).toEqual([1, 2, 13]);
   await again.close();
 });
+
+it('a journal file that a crash left unfinished is removed at the next start', async () => {
+  const folder = await folderOf(3);
+  writeFileSync(join(folder, 'journal-9.new'), Buffer.alloc(pageBytes));
+  expect(await found(folder)).toBe(3);
+  expect(existsSync(join(folder, 'journal-9.new'))).toBe(false);
+});

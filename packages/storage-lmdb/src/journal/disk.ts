@@ -59,6 +59,12 @@ export class FolderDisk implements JournalDisk {
     return (await readdir(this.#folder)).flatMap((name) => namePattern.exec(name)?.[1] ?? []).map(Number);
   }
 
+  /** Removes the files that `create` had not finished at a crash. They hold nothing that was acknowledged. */
+  async removeUnfinished(): Promise<void> {
+    for (const name of await readdir(this.#folder))
+      if (/^journal-\d+\.new$/.test(name)) await rm(join(this.#folder, name), { force: true });
+  }
+
   read(file: number): Promise<Buffer> {
     return readFile(this.#path(file));
   }
