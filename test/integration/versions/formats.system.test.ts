@@ -98,7 +98,9 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
     const before = stored();
     node.start();
     expect(await node.ended).toBe(1);
-    expect(node.log).toContain(`format ${format}, but this version of Skerry supports only formats 7 to 9`);
+    expect(node.log).toContain(
+      `format ${format} according to SKERRY, but this version of Skerry supports only formats 7 to 9`,
+    );
     expect(node.log).toContain('See docs/upgrading.md');
     expect(stored().equals(before)).toBe(true);
   });
