@@ -138,7 +138,12 @@ export class Observer {
     for (const { key, value } of writes) {
       if (key.startsWith('r/') && key.endsWith('/gen')) {
         const partition = partitionOf(key);
-        this.#hashOf(machine, partition).generation = value?.[0] ?? 0;
+        const hash = this.#hashOf(machine, partition);
+        const generation = value?.[0] ?? 0;
+        // The node deletes the generation that it switches away from.
+        if (generation !== hash.generation)
+          this.#regionLogs.deleted({ node: folderOf(machine), partition, generation: hash.generation });
+        hash.generation = generation;
         (touched ??= new Set()).add(partition);
       }
       if (!key.startsWith('s/')) continue;
@@ -203,9 +208,6 @@ export class Observer {
     const { generation, generations } = this.#hashOf(machine, partition);
     const stored = generations[generation as 0 | 1];
     if (stored.header === null) return;
-    // A node that leaves a partition switches to an empty state in the other generation.
-    if (stored.header.applied === 0)
-      this.#regionLogs.deleted({ node: folderOf(machine), partition, generation: 1 - generation });
     const { applied, positions, modulus, origin } = stored.header;
     this.#ownLogs.add(origin);
     const { sum, records } = modulus === 0 ? stored : ownPart(stored, partition, modulus);

@@ -30,7 +30,7 @@ interface Known {
  *
  * - the entry of one number is the same everywhere, so that order and gaps cannot hide behind another numbering;
  * - a position moves over entries that the node has, or over what a state exchange brought, and over nothing else;
- * - a position never falls while the node holds the partition.
+ * - a position never falls within one copy.
  */
 export class RegionLogChecker {
   readonly #entries: Map<string, { readonly hash: number; readonly node: string }> = new Map();
@@ -44,7 +44,7 @@ export class RegionLogChecker {
     for (const origin of logs) this.#reused.add(origin);
   }
 
-  /** The node has left the partition and deleted its copy. It may rejoin from a snapshot that is older than that copy. */
+  /** The node has deleted this copy. If it left the partition, it may rejoin from a snapshot that is older than the copy. */
   deleted(place: LogPlace): void {
     this.#known.delete(nameOf(place));
   }
