@@ -13,7 +13,7 @@ export function pagesOf(files: Files): Page[] {
     { path: 'docs/metrics.md', render: describeMetrics },
     { path: 'docs/settings.md', render: describeSettings },
     { path: 'packages/protocol/src/hot-codecs.ts', render: writeHotCodecs },
-    sectionOf('docs/protocol.md', describeLayouts),
+    sectionOf('packages/protocol/README.md', describeLayouts),
     sectionOf('README.md', () => headlineFigures(files)),
     sectionOf('docs/performance.md', () => targetLists(files)),
     ...benchmarkPages(files),

@@ -1,3 +1,5 @@
+import type { Operation } from '@skerry/api';
+import { isWrite } from '../../packages/protocol/src/codec.ts';
 import type { UnionField } from '../../packages/protocol/src/layout.ts';
 import {
   answerLayout,
@@ -12,11 +14,12 @@ import {
 } from '../../packages/protocol/src/layouts.ts';
 import { operandLayout, stepLayout, stepResultLayout } from '../../packages/protocol/src/program-layouts.ts';
 
-/** The message layouts in `docs/protocol.md`. */
+/** The message layouts in `packages/protocol/README.md`. */
 export function describeLayouts(): string {
   return [
     describeUnion('Client messages', clientControlLayout),
     describeUnion('Operations', operationLayout),
+    describeWrites(),
     describeUnion('Changes', valueChangeLayout),
     describeUnion('Transaction compares', compareLayout),
     describeUnion('Transaction operations', txnOperationLayout),
@@ -28,6 +31,17 @@ export function describeLayouts(): string {
     describeUnion('Views', valueViewLayout),
     describeRecords(),
   ].join('\n');
+}
+
+/** Derives the list from `isWrite`, which the node uses to check each request's ID. */
+function describeWrites(): string {
+  // `isWrite` reads only an operation's kind and, in a program, the kinds of its steps.
+  const needsId = (kind: string, step: 'read' | 'put'): boolean =>
+    isWrite({ kind, steps: [{ kind: step }] } as unknown as Operation);
+  const items = Object.values(operationLayout.alternatives)
+    .filter(({ kind }) => needsId(kind, 'put'))
+    .map(({ kind }) => `- \`${kind}\`${needsId(kind, 'read') ? '' : ', if a step in any branch can write'}`);
+  return `### Operations that need a write ID\n\n${items.join('\n')}\n`;
 }
 
 function describeRecords(): string {
@@ -58,10 +72,13 @@ const integerNotations: Readonly<Record<string, string>> = {
 
 /** Converts the codec's name for a type to the short notation that the page defines. */
 function notationOf(type: string): string {
-  // Arrays come first: in "array of node name or nil", the elements are nullable, not the array.
+  // Only a whole field can be absent, so this suffix applies to an array and not to its elements.
+  const optional = /^(.+), nil if absent$/.exec(type)?.[1];
+  if (optional !== undefined) return `${notationOf(optional)}?`;
+  // Arrays come next: in "array of node name or nil", the elements are nullable, not the array.
   const element = /^array of (.+)$/.exec(type)?.[1];
   if (element !== undefined) return `[${notationOf(element)}]`;
-  const present = /^(.+)(?: or nil|, nil if absent)$/.exec(type)?.[1];
+  const present = /^(.+) or nil$/.exec(type)?.[1];
   if (present !== undefined) return `${notationOf(present)}?`;
   const choices = /^one of (.+)$/.exec(type)?.[1];
   if (choices !== undefined) return `enum(${choices.replaceAll(/\b\d+ /g, '')})`;

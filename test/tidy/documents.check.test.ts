@@ -4,7 +4,11 @@ import { describe, expect, test } from 'vitest';
 import { commandsOf, inertContext as context, parseProblem, wordsOf } from './documents.ts';
 import { readFiles, readSource } from './source.ts';
 
-const documents = [...['README.md', 'HACKING.md', 'ARCHITECTURE.md'].map(readSource), ...readFiles('docs', ['.md'])];
+const protocolPage = 'packages/protocol/README.md';
+const documents = [
+  ...['README.md', 'HACKING.md', 'ARCHITECTURE.md', 'examples/README.md', protocolPage].map(readSource),
+  ...readFiles('docs', ['.md']),
+];
 const { scripts } = JSON.parse(readSource('package.json').text) as { scripts: Record<string, string> };
 
 describe('the documents', () => {
@@ -22,7 +26,7 @@ describe('the documents', () => {
   );
 
   test('give the current protocol version', () => {
-    expect(readSource('docs/protocol.md').text).toContain(`Version ${protocolVersion}.`);
+    expect(readSource(protocolPage).text).toContain(`Version ${protocolVersion}.`);
   });
 
   test('name npm scripts that exist', () => {

@@ -4,7 +4,7 @@ import { findLines, type Finding } from './source.ts';
 
 /** Whether the page is written for users of Skerry, as opposed to contributors. */
 export function isUserPage(path: string): boolean {
-  if (path.startsWith('docs/')) return !path.startsWith('docs/internals/') && path !== 'docs/protocol.md';
+  if (path.startsWith('docs/')) return !path.startsWith('docs/internals/');
   return /^(?:README|CHANGELOG|examples\/README|packages\/(?:client|config|recipes)\/README)\.md$/.test(path);
 }
 
