@@ -3,7 +3,14 @@ import type { Elections } from '../../test/bench/experiments/election.ts';
 import type { Ramp } from '../../test/bench/experiments/ramp.ts';
 import type { Guarded } from '../../test/bench/experiments/secure.ts';
 import type { Start } from '../../test/bench/experiments/start.ts';
-import { bound, measuredText, type FigureId, type Verdict } from '../../test/bench/figures.ts';
+import {
+  bound,
+  measuredText,
+  withBaselineVersion,
+  type Figure,
+  type FigureId,
+  type Verdict,
+} from '../../test/bench/figures.ts';
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
 import { pageOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
@@ -16,14 +23,25 @@ const directory = 'docs/benchmarks';
 /** The contents of a JSON file that `npm run bench -- --save` wrote. */
 type Saved<Data = unknown> = Circumstances & { readonly systems: readonly SystemDescription[] } & Data;
 
+/** Targets that repeated runs miss, so that one good run does not count as meeting them. `docs/performance.md` has the other runs. */
+const unreliableTargets: ReadonlySet<FigureId> = new Set(['ramp-success']);
+
+type PublishedVerdict = Verdict | 'unreliable';
+
+function publishedVerdictOf({ id, verdict }: Figure): PublishedVerdict {
+  return unreliableTargets.has(id) && (verdict === 'aim' || verdict === 'reach') ? 'unreliable' : verdict;
+}
+
 /** The README's headline figures: those that a reader who compares stores looks for first, whether good or bad. */
 export function headlineFigures(files: Files): string {
-  const saved = load(files, 'figures') as Saved<reports.FiguresData>;
+  const saved = loadFigures(files);
   const ratio = (id: FigureId): string => {
     const value = saved.figures.find((figure) => figure.id === id)?.value ?? null;
     return value === null ? 'not measured against' : `${Number(value.toFixed(2))}×`;
   };
-  const missed = saved.figures.filter(({ verdict }) => verdict === 'missed').length;
+  const count = (verdict: PublishedVerdict): number =>
+    saved.figures.filter((figure) => publishedVerdictOf(figure) === verdict).length;
+  const unreliable = count('unreliable') === 0 ? '' : `, and meets ${count('unreliable')} more only in some runs`;
   return [
     `- Consistent write throughput (higher is better): ${ratio('set-vs-etcd')} etcd, ${ratio('set-vs-nats-always')} NATS KV with fsync.`,
     `- Consistent read throughput (higher is better): ${ratio('get-vs-etcd')} etcd.`,
@@ -32,7 +50,7 @@ export function headlineFigures(files: Files): string {
     `- Median latency of sequential writes (lower is better): ${ratio('single-set-latency-vs-etcd')} etcd.`,
     '',
     reports.methodOf(saved),
-    `Skerry misses ${missed} of its ${saved.figures.length} benchmark targets; [Performance](docs/performance.md) names them.`,
+    `Skerry misses ${count('missed')} of its ${saved.figures.length} benchmark targets${unreliable}; [Performance](docs/performance.md) names them.`,
     '',
     provenanceOf(saved),
   ].join('\n');
@@ -40,10 +58,10 @@ export function headlineFigures(files: Files): string {
 
 /** The figures of the performance page, grouped by whether they meet their targets. */
 export function targetLists(files: Files): string {
-  const saved = load(files, 'figures') as Saved<reports.FiguresData>;
-  const list = (title: string, ...verdicts: readonly Verdict[]): string[] => {
+  const saved = loadFigures(files);
+  const list = (title: string, ...verdicts: readonly PublishedVerdict[]): string[] => {
     const lines = saved.figures
-      .filter(({ verdict }) => verdicts.includes(verdict))
+      .filter((figure) => verdicts.includes(publishedVerdictOf(figure)))
       .map((figure) => {
         const result = figure.value === null ? figure.note : measuredText(figure);
         return `- ${figure.label}: ${result}; target ${bound(figure, figure.reach)}`;
@@ -53,6 +71,7 @@ export function targetLists(files: Files): string {
   return [
     `${reports.methodOf(saved)}\nQuartiles are in parentheses.`,
     ...list('Targets met:', 'aim', 'reach'),
+    ...list('Targets met only in some runs:', 'unreliable'),
     ...list('Targets missed:', 'missed'),
     ...list('Not measured:', 'not measured'),
     provenanceOf(saved),
@@ -62,7 +81,9 @@ export function targetLists(files: Files): string {
 function provenanceOf(saved: Saved): string {
   const { command, commit, startedAt, processor, cores, loadBefore } = saved;
   const hint = isBusy(saved) ? ` **A hint, not a result: the machine was busy (load ${loadBefore}).**` : '';
-  return `Measured on ${startedAt.slice(0, 10)} with commit ${commit} on ${cores} cores (\`${processor}\`): \`${command}\`.${hint}`;
+  const version = saved.systems.find(({ id }) => id === 'skerry')?.version;
+  const build = version === undefined ? `commit ${commit}` : `Skerry ${version} (commit ${commit})`;
+  return `Measured on ${startedAt.slice(0, 10)} with ${build} on ${cores} cores (\`${processor}\`): \`${command}\`.${hint}`;
 }
 
 /** One page for each saved run. Plots are not redrawn: flame graphs need profiles, which are not committed. */
@@ -86,6 +107,11 @@ function load(files: Files, name: string): Saved {
   return JSON.parse(text) as Saved;
 }
 
+function loadFigures(files: Files): Saved<reports.FiguresData> {
+  const saved = load(files, 'figures') as Saved<reports.FiguresData>;
+  return { ...saved, figures: withBaselineVersion(saved.figures, saved.systems) };
+}
+
 function reportOf(name: string, saved: Saved, files: Files): Results {
   if (name.startsWith('loads-')) return reports.loadsReport(name, saved as Saved<reports.LoadsData>, saved.systems);
   if (name.startsWith('flame-')) {
@@ -94,7 +120,7 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
   }
   switch (name) {
     case 'figures':
-      return reports.figuresReport(saved as Saved<reports.FiguresData>, subtitleOf(saved));
+      return reports.figuresReport(loadFigures(files), subtitleOf(saved));
     case 'allocation':
       return reports.allocationReport((saved as Saved<{ allocations: Allocation[] }>).allocations);
     case 'ramp':

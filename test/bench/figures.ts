@@ -191,6 +191,19 @@ export function figuresOf(findings: Findings): Figure[] {
   });
 }
 
+/** Replaces "the previous release" in the labels with the version that a run measured, because the phrase changes meaning with each release. */
+export function withBaselineVersion(
+  figures: readonly Figure[],
+  systems: readonly { readonly id: string; readonly version: string }[],
+): readonly Figure[] {
+  const baseline = systems.find(({ id }) => id === 'baseline');
+  if (baseline === undefined) return figures;
+  return figures.map((figure) => ({
+    ...figure,
+    label: figure.label.replace('the previous release', `Skerry ${baseline.version}`),
+  }));
+}
+
 function verdictOf({ reach, aim, lowerIsBetter }: FigureKind, value: number | null): Verdict {
   if (value === null) return 'not measured';
   const meets = (bound: number): boolean => (lowerIsBetter ? value <= bound : value >= bound);

@@ -45,13 +45,22 @@ describe('generate', () => {
 
 describe('benchmark text', () => {
   const savedWith = (loadBefore: number, client = 'Go'): Files => {
-    const figures = figuresOf({ 'set-vs-etcd': { value: 7, note: 'a note' }, heap: { value: 900 } });
+    const figures = figuresOf({
+      'set-vs-etcd': { value: 7, note: 'a note' },
+      heap: { value: 900 },
+      'set-vs-previous': { value: 2 },
+      'ramp-success': { value: 0.92 },
+    });
     const data = {
       figures,
       method: { rounds: 5, seconds: 2 },
       series: {},
       ramps: [],
-      systems: [{ id: 'etcd', client }],
+      systems: [
+        { id: 'skerry', version: '1.8.0' },
+        { id: 'baseline', version: '1.7' },
+        { id: 'etcd', client },
+      ],
     };
     const run = { command: 'npm run bench -- --quick', commit: 'abc', startedAt: '2026-01-02T03:04:05Z', cores: 2 };
     return filesOf({ 'docs/benchmarks/figures.json': JSON.stringify({ ...run, loadBefore, ...data }) });
@@ -74,6 +83,22 @@ describe('benchmark text', () => {
   test('names each missed target with its value', () => {
     expect(targetLists(savedWith(0.1))).toMatch(/Targets missed:\n\n- node memory.*: 900 MiB; target ≤ 200 MiB\n\n/);
     expect(headlineFigures(savedWith(0.1))).toContain('misses 1 of');
+  });
+
+  test('names the versions that the saved run compared', () => {
+    const files = savedWith(0.1);
+    for (const text of [targetLists(files), benchmarkPages(files)[0]?.render(null)]) {
+      expect(text).toContain('consistent set throughput, relative to Skerry 1.7');
+      expect(text).not.toContain('previous release');
+    }
+    expect(headlineFigures(files)).toContain('with Skerry 1.8.0 (commit abc)');
+  });
+
+  test('does not list the overload target as met after one good run', () => {
+    const [met, rest] = targetLists(savedWith(0.1)).split('Targets met only in some runs:');
+    expect(met).not.toContain('share of the peak');
+    expect(rest).toContain('share of the peak: 92.00 %');
+    expect(headlineFigures(savedWith(0.1))).toContain('meets 1 more only in some runs');
   });
 
   test('has one page for each saved run', () => {
