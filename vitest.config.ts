@@ -1,4 +1,5 @@
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { ReportWriter } from './test/setup/report-writer.ts';
 
 /*
  * A test file's name selects its tier:
@@ -7,19 +8,14 @@ import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } fro
  *   *.check.test.ts           npm run check         repository rules
  *   *.system.test.ts          npm run test:system   real sockets, disks, timers and programs
  *   *.timed.system.test.ts    the same, and npm run soak, which also asserts their times
+ *   *.release.test.ts         npm run test:release  system tests that are too slow for CI, or need more programs
  *   *.soak.test.ts            npm run soak          long tests
- *   *.compat.test.ts          npm run compat        slow etcd and Consul clients; it also runs the system tests in test/compat
+ *   *.compat.test.ts          npm run compat        slow etcd and Consul clients; it also runs the other tests in test/compat
  *
  * The projects within a tier differ only in how their files are scheduled.
  */
-const otherTiers = '**/*.{check,system,soak,compat}.test.ts';
+const otherTiers = '**/*.{check,system,release,soak,compat}.test.ts';
 const integration = 'test/integration/**';
-
-/** These tests mostly wait and share no port, so their files can run concurrently. */
-const concurrent = [
-  'test/integration/{chart,deploy,link-nats,packages,storage,versions}/**/*.system.test.ts',
-  'test/integration/region/{slow-lines,straight}.system.test.ts',
-];
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -47,8 +43,12 @@ function project(name: string, { exclude = [], setupFiles = [], ...options }: Op
 const all = (suffix: string): string[] => [`{packages,test,infra}/**/*${suffix}.test.ts`];
 const serially = (groupOrder: number): Options => ({ maxWorkers: 1, sequence: { groupOrder } });
 
+/** The tiers in `infra/lib` set this, and count the tests in that file. */
+const reportFile = process.env['SKERRY_TEST_REPORT'];
+
 export default defineConfig({
   test: {
+    ...(reportFile !== undefined && { reporters: ['default', new ReportWriter(reportFile)] }),
     projects: [
       project('fast:virtual', {
         include: all(''),
@@ -59,9 +59,8 @@ export default defineConfig({
       }),
       project('fast:processes', { include: [`${integration}/*.test.ts`], exclude: [otherTiers] }),
       project('check', { include: all('.check') }),
-      project('system:packages', { include: all('.system'), exclude: [integration] }),
-      project('system:concurrent', { include: concurrent, maxWorkers: 3, sequence: { groupOrder: 1 } }),
-      project('system:serial', { include: [`${integration}/*.system.test.ts`], exclude: concurrent, ...serially(2) }),
+      project('system', { include: all('.system'), setupFiles: './test/setup/system.ts', sequence: { groupOrder: 1 } }),
+      project('release', { include: all('.release'), testTimeout: 300_000, sequence: { groupOrder: 2 } }),
       project('soak', {
         include: [...all('.soak'), ...all('.timed.system')],
         env: { SKERRY_ASSERT_TIMES: '1' },

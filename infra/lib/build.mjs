@@ -13,6 +13,17 @@ export async function installAndBuild() {
   if ((await alone(compile)) !== 0) throw new CommandError('the build failed; the errors are above');
 }
 
+/**
+ * Compiles the program in `test/NAME`, and resolves to the path of its script `entry`.
+ * @param {string} name
+ */
+export async function compileTestProgram(name, entry = 'main') {
+  const directory = join(root, 'test', name);
+  if ((await runTool('typescript/bin/tsc', ['-p', directory])) !== 0)
+    throw new CommandError(`test/${name} does not compile`);
+  return join(directory, 'dist', name, `${entry}.js`);
+}
+
 /** Compiles and bundles what changed, and resolves to the exit code. `./skerry` compares the stamp file's time with the sources'. */
 async function compile() {
   // The first one takes half a minute, the others a second.

@@ -2,11 +2,12 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { installAndBuild } from './build.mjs';
+import { compileTestProgram, installAndBuild } from './build.mjs';
 import { compat } from './compat.mjs';
 import { install } from './install.mjs';
 import { pack } from './pack.mjs';
 import { CommandError, printError, root, run, runTool } from './process.mjs';
+import { releaseTier } from './release.mjs';
 import { extendPath } from './system-programs.mjs';
 import { checkTier, fastTier, systemTier } from './tiers.mjs';
 
@@ -18,10 +19,11 @@ const commands = {
   test: fastTier,
   check: checkTier,
   'test:system': systemTier,
+  'test:release': releaseTier,
   compat,
   soak: testProgram('soak'),
   faults: testProgram('faults'),
-  planted: testProgram('planted', 'dist/main.js'),
+  planted: testProgram('planted'),
   bench: testProgram('bench'),
   sim,
   fuzz,
@@ -69,14 +71,11 @@ async function build() {
  * @param {string} name
  * @returns {Command}
  */
-function testProgram(name, entry = `dist/${name}/main.js`) {
+function testProgram(name) {
   return async (args) => {
     await installAndBuild();
     extendPath();
-    const directory = join(root, 'test', name);
-    if ((await runTool('typescript/bin/tsc', ['-p', directory])) !== 0)
-      throw new CommandError(`test/${name} does not compile`);
-    return run(process.execPath, [join(directory, entry), ...args]);
+    return run(process.execPath, [await compileTestProgram(name), ...args]);
   };
 }
 

@@ -12,30 +12,15 @@ import { cacheDirectory } from './process.mjs';
  * @property {string} [module] The directory of the Go module that pins the package. Without it, `go install` fetches the version.
  * @property {boolean} [isGoTest] The program is the test binary of the package.
  * @property {boolean} [isLibrary] The package is a Python library, which has no executable.
- * @property {boolean} [isQuick] The system tier needs it, so CI installs it.
  */
 
 const etcdModule = 'test/compat/etcd/go';
 
 /** @type {readonly CompatProgram[]} */
 export const compatPrograms = [
-  { name: 'etcd', version: '3.7.4', source: 'Go', module: etcdModule, package: './cmd/etcd', isQuick: true },
-  {
-    name: 'etcdctl',
-    version: '3.7.4',
-    source: 'Go',
-    module: etcdModule,
-    package: 'go.etcd.io/etcd/etcdctl/v3',
-    isQuick: true,
-  },
-  {
-    name: 'etcd-differential',
-    version: '3.7.4',
-    source: 'Go',
-    module: etcdModule,
-    package: './cmd/differential',
-    isQuick: true,
-  },
+  { name: 'etcd', version: '3.7.4', source: 'Go', module: etcdModule, package: './cmd/etcd' },
+  { name: 'etcdctl', version: '3.7.4', source: 'Go', module: etcdModule, package: 'go.etcd.io/etcd/etcdctl/v3' },
+  { name: 'etcd-differential', version: '3.7.4', source: 'Go', module: etcdModule, package: './cmd/differential' },
   {
     name: 'etcd-linearizability',
     version: '3.7.4',
@@ -69,17 +54,15 @@ export const compatPrograms = [
   },
   { name: 'consul-template', version: '0.41.1', source: 'Go', package: 'github.com/hashicorp/consul-template' },
   // Later versions of the Consul server are not open source.
-  { name: 'consul', version: '1.7.3', source: 'conda-forge', package: 'consul', isQuick: true },
+  { name: 'consul', version: '1.7.3', source: 'conda-forge', package: 'consul' },
   { name: 'traefik', version: '3.7.1', source: 'conda-forge', package: 'traefik' },
   { name: 'tofu', version: '1.11.5', source: 'conda-forge', package: 'opentofu' },
   { name: 'kube-apiserver', version: '1.34.3', source: 'conda-forge', package: 'kubernetes-server' },
   { name: 'postgres', version: '15', source: 'conda-forge', package: 'postgresql' },
   { name: 'patroni', version: '4.1.5', source: 'PyPI', package: 'patroni[etcd3,consul,psycopg3]' },
-  { name: 'etcd3gw', version: '2.7.0', source: 'PyPI', package: 'etcd3gw', isLibrary: true, isQuick: true },
-  { name: 'aetcd', version: '1.0.0', source: 'PyPI', package: 'aetcd', isLibrary: true, isQuick: true },
+  { name: 'etcd3gw', version: '2.7.0', source: 'PyPI', package: 'etcd3gw', isLibrary: true },
+  { name: 'aetcd', version: '1.0.0', source: 'PyPI', package: 'aetcd', isLibrary: true },
 ];
-
-export const quickCompatPrograms = compatPrograms.filter(({ isQuick }) => isQuick);
 
 const compatDirectory = join(cacheDirectory, 'compat');
 

@@ -9,22 +9,22 @@
  * @property {string} [detail]
  */
 
-/** @typedef {{ testResults: { name: string, assertionResults: { status: string, meta?: { compat?: CompatMeta } }[] }[] }} CompatReport */
+/** @import { Report } from './report.mjs' */
 
 /**
- * The tests in vitest's JSON report that belong in the table, ordered by file.
- * @param {CompatReport | null} report
+ * The tests in the report that belong in the table, ordered by file.
+ * @param {Report | null} report
  */
 export function compatTests(report) {
-  return (report?.testResults ?? [])
-    .toSorted((a, b) => a.name.localeCompare(b.name))
-    .flatMap((file) => file.assertionResults)
-    .flatMap(({ status, meta }) => (meta?.compat === undefined ? [] : [{ status, ...meta.compat }]));
+  return (report ?? [])
+    .toSorted((a, b) => a.path.localeCompare(b.path))
+    .flatMap((file) => file.tests)
+    .flatMap(({ status, meta }) => (meta.compat === undefined ? [] : [{ status, ...meta.compat }]));
 }
 
 /**
  * A Markdown table with one row per scenario. A dash marks a scenario that does not apply to a server.
- * @param {CompatReport | null} report
+ * @param {Report | null} report
  */
 export function compatTable(report) {
   /** @type {Map<string, string[]>} */
@@ -33,7 +33,7 @@ export function compatTable(report) {
     const key = `${client} ${scenario}`;
     const row = rows.get(key) ?? [client, version, scenario, '-', '-'];
     rows.set(key, row);
-    const result = status === 'passed' ? 'passed' : status === 'failed' ? 'FAILED' : 'skipped';
+    const result = status === 'failed' ? 'FAILED' : status;
     const cell = detail === undefined ? result : `${result} (${detail})`;
     if (server === 'real') row[3] = cell;
     else row[4] = cell;

@@ -1,39 +1,36 @@
 // `npm run compat`: runs the tests in `test/compat` and prints the table of clients.
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { buildCompatGoPrograms, installCondaPrograms, installPythonPrograms } from './compat-install.mjs';
 import { compatPrograms } from './compat-programs.mjs';
 import { compatTable, compatTests } from './compat-table.mjs';
-import { CommandError, printError, root } from './process.mjs';
+import { CommandError, printError } from './process.mjs';
+import { findTestFiles, parseSelection } from './test-selection.mjs';
 import { runSteps, vitestReport } from './tiers.mjs';
 
 /** @import { CompatProgram } from './compat-programs.mjs' */
 
 const directory = join('test', 'compat');
-const testSuffix = /\.(?:system|compat)\.test\.ts$/;
+const testSuffix = /\.(?:system|release|compat)\.test\.ts$/;
 
 /** @param {readonly string[]} args */
 export async function compat(args) {
-  const { help, only } = parseFlags(args);
-  if (help) {
+  const { names, flags } = parseSelection(args, { usage: usage() });
+  if (flags.has('help')) {
     console.log(usage());
     return 0;
   }
-  const names = only.flatMap((list) => list.split(','));
   const files = names.length === 0 ? testFiles() : names.flatMap(filesNamed);
   return runSteps([
-    ['programs', async () => install(names.length === 0 ? compatPrograms : await programsOf(files))],
+    [
+      'programs',
+      async () => installCompatPrograms(names.length === 0 ? compatPrograms : await programsNeededBy(files)),
+    ],
     ['tests', () => runTests(files)],
   ]);
 }
 
 function testFiles() {
-  const files = readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' });
-  return files
-    .filter((file) => testSuffix.test(file))
-    .toSorted()
-    .map((file) => join(directory, file));
+  return findTestFiles(directory, testSuffix);
 }
 
 /**
@@ -67,23 +64,11 @@ Missing programs are installed into .cache/compat first, which needs go, microma
 ${[...new Set(testFiles().map(nameOf))].map((name) => `                ${name}`).join('\n')}`;
 }
 
-/** @param {readonly string[]} args */
-function parseFlags(args) {
-  try {
-    return parseArgs({
-      args: [...args],
-      options: { help: { type: 'boolean', short: 'h' }, only: { type: 'string', multiple: true, default: [] } },
-    }).values;
-  } catch (error) {
-    throw new CommandError(`${/** @type {Error} */ (error).message}\n\n${usage()}`);
-  }
-}
-
 /**
  * The programs that the tests in these files declare. The name pattern matches no test, so vitest only loads the files.
  * @param {readonly string[]} files
  */
-async function programsOf(files) {
+export async function programsNeededBy(files) {
   const { report } = await vitestReport(['--testNamePattern=^$', ...files], { quiet: true });
   const needs = new Set(compatTests(report).flatMap((test) => test.needs));
   return compatPrograms.filter(({ name }) => needs.has(name));
@@ -93,7 +78,7 @@ async function programsOf(files) {
  * A failed installation counts as a failed test. The tests that do not depend on it still run.
  * @param {readonly CompatProgram[]} programs
  */
-async function install(programs) {
+export async function installCompatPrograms(programs) {
   const installers = [installCondaPrograms, installPythonPrograms, buildCompatGoPrograms];
   const results = await Promise.allSettled(installers.map((installer) => installer(programs)));
   const failures = results.filter((result) => result.status === 'rejected');

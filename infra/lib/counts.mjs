@@ -1,34 +1,10 @@
-/**
- * @typedef {{ passed: number, failed: number, skipped: number }} Counts
- * @typedef {{ testResults: { status: string, assertionResults: { status: string }[] }[] }} VitestReport
- */
+/** @typedef {{ passed: number, failed: number, skipped: number }} Counts */
 
-/**
- * Counts the tests in vitest's JSON report.
- * @param {VitestReport | null} report Null if vitest wrote none.
- * @param {number} exitCode
- * @returns {Counts}
- */
-export function countsOfReport(report, exitCode) {
-  if (report === null) return { passed: 0, failed: 1, skipped: 0 };
-  const counts = { passed: 0, failed: 0, skipped: 0 };
-  for (const file of report.testResults) {
-    for (const test of file.assertionResults) counts[kindOf(test.status)]++;
-    // A file that cannot be loaded has no tests to fail.
-    const hasFailedTests = file.assertionResults.some((test) => kindOf(test.status) === 'failed');
-    if (file.status === 'failed' && !hasFailedTests) counts.failed++;
-  }
-  // An unhandled error, or a filter that matches no test, fails the run although no test failed.
-  const isEmpty = counts.passed + counts.skipped === 0;
-  if (counts.failed === 0 && (exitCode !== 0 || isEmpty)) counts.failed = 1;
-  return counts;
-}
+/** @type {Readonly<Counts>} */
+export const noTests = { passed: 0, failed: 0, skipped: 0 };
 
-/** @param {string} status */
-function kindOf(status) {
-  if (status === 'passed') return 'passed';
-  return status === 'failed' ? 'failed' : 'skipped';
-}
+/** @type {Readonly<Counts>} */
+export const oneFailure = { ...noTests, failed: 1 };
 
 /**
  * @param {Counts} a

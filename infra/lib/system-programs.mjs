@@ -9,6 +9,7 @@ import { cacheDirectory } from './process.mjs';
  * @property {string} tests The tests that are skipped without it.
  * @property {'Debian' | 'conda-forge' | 'Go' | 'PyPI'} source
  * @property {string} package
+ * @property {boolean} [isReleaseOnly] Only `npm run test:release` needs it, so CI does not install it.
  * @property {boolean} [isService] Installing the package would enable a service.
  * @property {string} [variable] An environment variable that names another build of the program.
  */
@@ -18,9 +19,17 @@ export const systemPrograms = [
   { name: 'cc', tests: 'stalled disks', source: 'Debian', package: 'gcc' },
   { name: 'curl', tests: 'HTTP clients', source: 'Debian', package: 'curl' },
   { name: 'python3', tests: 'the Python example', source: 'Debian', package: 'python3-venv' },
-  { name: 'go', tests: 'the Go example', source: 'Debian', package: 'golang-go' },
-  { name: 'javac', tests: 'the Java example', source: 'Debian', package: 'default-jdk-headless' },
-  { name: 'schemathesis', tests: 'the OpenAPI description', source: 'PyPI', package: 'schemathesis==4.32.5' },
+  { name: 'go', tests: 'the Go example', source: 'Debian', package: 'golang-go', isReleaseOnly: true },
+  { name: 'javac', tests: 'the Java example', source: 'Debian', package: 'default-jdk-headless', isReleaseOnly: true },
+  {
+    name: 'schemathesis',
+    tests: 'the OpenAPI description',
+    source: 'PyPI',
+    package: 'schemathesis==4.32.5',
+    isReleaseOnly: true,
+  },
+  { name: 'faketime', tests: 'wrong clocks', source: 'Debian', package: 'faketime', isReleaseOnly: true },
+  { name: 'nft', tests: 'network partitions', source: 'Debian', package: 'nftables', isReleaseOnly: true },
   { name: 'fiu-run', tests: 'failing disks', source: 'Debian', package: 'fiu-utils' },
   { name: 'mkfs.ext4', tests: 'power cuts', source: 'Debian', package: 'e2fsprogs' },
   { name: 'xfs_io', tests: 'power cuts', source: 'Debian', package: 'xfsprogs' },
@@ -39,7 +48,12 @@ export const systemPrograms = [
   { name: 'docker-compose', tests: 'the Compose files', source: 'conda-forge', package: 'docker-compose' },
 ];
 
-/** CI unpacks programs here instead of installing them on the system. */
+/** @param {'system' | 'release'} tier */
+export function programsOfTier(tier) {
+  return systemPrograms.filter(({ isReleaseOnly }) => tier === 'release' || isReleaseOnly !== true);
+}
+
+/** Programs are unpacked here instead of being installed on the system. */
 export const localPrefixes = {
   Debian: join(cacheDirectory, 'debian'),
   'conda-forge': join(cacheDirectory, 'conda'),
@@ -60,9 +74,9 @@ export function extendPath() {
   process.env['PATH'] = [localPrefixes.Go, process.env['PATH'] ?? '', ...directories].join(delimiter);
 }
 
-/** @returns {SystemProgram[]} */
-export function missingPrograms() {
-  return systemPrograms.filter(({ name, variable }) => !isOnPath(name) && !(variable && process.env[variable]));
+/** @param {readonly SystemProgram[]} programs */
+export function missingPrograms(programs) {
+  return programs.filter(({ name, variable }) => !isOnPath(name) && !(variable && process.env[variable]));
 }
 
 /** @param {string} program */

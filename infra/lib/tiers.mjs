@@ -1,15 +1,19 @@
 // The test tiers behind `npm test`, `npm run check` and `npm run test:system`. `vitest.config.ts` selects their files.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
 import { installAndBuild } from './build.mjs';
-import { isInstalled, quickCompatPrograms } from './compat-programs.mjs';
-import { addCounts, countsOfReport, summaryLine } from './counts.mjs';
-import { printError, run, runTool } from './process.mjs';
-import { extendPath, missingPrograms } from './system-programs.mjs';
+import { addCounts, noTests, oneFailure, parseSummary, summaryLine } from './counts.mjs';
+import { printError, root, run, runTool } from './process.mjs';
+import { countsOfReport, skippedLines } from './report.mjs';
+import { extendPath, missingPrograms, programsOfTier } from './system-programs.mjs';
 
 /**
  * @import { Counts } from './counts.mjs'
+ * @import { Report } from './report.mjs'
+ * @import { SystemProgram } from './system-programs.mjs'
  * @typedef {readonly [name: string, run: () => Promise<Counts>]} Step
  */
 
@@ -29,30 +33,30 @@ export function checkTier() {
 }
 
 /** @param {readonly string[]} args */
-export async function systemTier(args) {
+export function systemTier(args) {
   extendPath();
   const isRequired = args.includes('--require-programs');
   const vitestArgs = args.filter((arg) => arg !== '--require-programs');
-  const missing = [
-    ...missingPrograms().map(
-      ({ name, source, package: from, tests }) =>
-        `${name} is missing (${source} package ${from}), so the tests of ${tests} are skipped.`,
-    ),
-    ...quickCompatPrograms
-      .filter((program) => !isInstalled(program))
-      .map(({ name }) => `${name} is missing (npm run compat installs it), so its tests in test/compat are skipped.`),
-  ];
-  /** @returns {Promise<Counts>} */
-  const reportMissing = async () => {
-    for (const message of missing) console.log(message);
-    return { passed: 0, failed: isRequired ? missing.length : 0, skipped: 0 };
-  };
+  const missing = missingPrograms(programsOfTier('system'));
   // The list comes first so that the user can stop and install, and last so that it is not lost in the output.
-  await reportMissing();
+  printMissing(missing);
   /** @type {Step[]} */
-  const steps = [['system tests', () => vitest('system*', vitestArgs)]];
-  if (missing.length > 0) steps.push(['missing programs', reportMissing]);
+  const steps = [['system tests', () => vitest('system', vitestArgs)]];
+  if (missing.length > 0)
+    steps.push([
+      'missing programs',
+      async () => {
+        printMissing(missing);
+        return { ...noTests, failed: isRequired ? missing.length : 0 };
+      },
+    ]);
   return runSteps(steps);
+}
+
+/** @param {readonly SystemProgram[]} programs */
+export function printMissing(programs) {
+  for (const { name, source, package: from, tests } of programs)
+    console.log(`${name} is missing (${source} package ${from}), so the tests of ${tests} are skipped.`);
 }
 
 /**
@@ -60,23 +64,52 @@ export async function systemTier(args) {
  * @param {readonly Step[]} steps
  */
 export async function runSteps(steps) {
-  let total = { passed: 0, failed: 0, skipped: 0 };
+  let total = noTests;
   const failures = [];
-  try {
-    await installAndBuild();
+  if ((await countsOf(() => installAndBuild().then(() => noTests))).failed > 0) total = oneFailure;
+  else
     for (const [name, step] of steps) {
       console.log(`── ${name}`);
-      const counts = await step();
+      const startMs = performance.now();
+      const counts = await countsOf(step);
+      console.log(`── ${name}: ${summaryLine(counts)} in ${Math.round((performance.now() - startMs) / 1_000)} s`);
       if (counts.failed > 0) failures.push(`${name} (${counts.failed})`);
       total = addCounts(total, counts);
     }
-  } catch (error) {
-    printError(error);
-    total = addCounts(total, { passed: 0, failed: 1, skipped: 0 });
-  }
   if (failures.length > 0) console.log(`\nFailed: ${failures.join(', ')}`);
   console.log(`\n${summaryLine(total)}`);
   return total.failed === 0 ? 0 : 1;
+}
+
+/**
+ * A step that throws counts as one failed test.
+ * @param {() => Promise<Counts>} step
+ */
+export async function countsOf(step) {
+  try {
+    return await step();
+  } catch (error) {
+    printError(error);
+    return oneFailure;
+  }
+}
+
+/**
+ * Runs a test command, passes its output through, and resolves to the counts in its summary line.
+ * @param {readonly string[]} command
+ * @param {Record<string, string>} [env]
+ * @returns {Promise<Counts>}
+ */
+export async function runCounted([file = '', ...args], env = {}) {
+  const child = spawn(file, args, { cwd: root, env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'inherit'] });
+  let tail = '';
+  child.stdout.on('data', (data) => {
+    process.stdout.write(data);
+    tail = (tail + data).slice(-200);
+  });
+  const [code] = await once(child, 'close');
+  const counts = parseSummary(tail) ?? oneFailure;
+  return code !== 0 && counts.failed === 0 ? addCounts(counts, oneFailure) : counts;
 }
 
 /**
@@ -85,39 +118,48 @@ export async function runSteps(steps) {
  * @returns {Promise<Counts>}
  */
 async function asOneTest(exitCode) {
-  const isPassed = (await exitCode) === 0;
-  return { passed: isPassed ? 1 : 0, failed: isPassed ? 0 : 1, skipped: 0 };
+  return (await exitCode) === 0 ? { ...noTests, passed: 1 } : oneFailure;
 }
 
 /**
  * @param {string} projects A pattern of project names.
  * @param {readonly string[]} args
  */
-async function vitest(projects, args) {
+export async function vitest(projects, args) {
   return (await vitestReport(['--project', projects, ...args])).counts;
 }
 
 /**
- * Runs vitest, and resolves to its JSON report and the counts in it.
+ * Runs vitest, lists the skipped tests, and resolves to the report and its counts. If `SKERRY_TEST_TIMES` names a file,
+ * the time of each test file is appended to it as a line of JSON.
  * @param {readonly string[]} args
  * @param {{ env?: Record<string, string>, quiet?: boolean }} [options]
  */
 export async function vitestReport(args, { env = {}, quiet = false } = {}) {
   // The tests get this as their temporary directory, so a run that passes leaves no file behind.
-  const directory = mkdtempSync(join(tmpdir(), 'skerry-test-'));
+  const directory = createTestDirectory('test');
   const reportFile = join(directory, 'report.json');
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`];
-  const code = await runTool('vitest/vitest.mjs', ['run', ...reporters, ...args], {
-    env: { ...env, TMPDIR: directory },
+  const code = await runTool('vitest/vitest.mjs', ['run', ...args], {
+    env: { ...env, TMPDIR: directory, SKERRY_TEST_REPORT: reportFile },
     quiet,
   });
   const report = readReport(reportFile);
-  if (code === 0) rmSync(directory, { recursive: true, force: true });
+  // A name pattern skips every test that it does not match.
+  const isFiltered = args.some((arg) => /^(?:-t|--testNamePattern)\b/.test(arg));
+  if (!isFiltered) for (const line of skippedLines(report ?? [])) console.log(line);
+  const timesFile = process.env['SKERRY_TEST_TIMES'];
+  if (timesFile !== undefined)
+    for (const { path, durationMs } of report ?? [])
+      appendFileSync(timesFile, `${JSON.stringify({ path, durationMs })}\n`);
+  if (code === 0) removeTestDirectory(directory);
   else console.log(`The report and the temporary files of the failed run are in ${directory}`);
   return { counts: countsOfReport(report, code), report };
 }
 
-/** @param {string} file */
+/**
+ * @param {string} file
+ * @returns {Report | null}
+ */
 function readReport(file) {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));

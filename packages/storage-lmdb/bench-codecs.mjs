@@ -5,12 +5,12 @@
  * `npm install --prefix FOLDER snappyjs lz4js lz4-napi`.
  */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as zlib from 'node:zlib';
 import { open } from 'lmdb';
+import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
 
 /** Of each kind and size; the values differ, or the processor would learn their branches. */
 const bytesPerTrial = 4 * 2 ** 20;
@@ -67,7 +67,7 @@ const codec = (pack, unpack) => async (values) => {
 
 /** LMDB's LZ4 cannot be called by itself: its times are those of a whole put and get. @type {Trial} */
 async function lmdb(values) {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-codecs-'));
+  const folder = createTestDirectory('codecs');
   const options = { path: folder, encoding: /** @type {const} */ ('binary'), noSync: true };
   const db = open({ ...options, compression: { threshold: 0 } });
   const packUs = await timed(values, () => Promise.all(values.map((value, key) => db.put(key, value))));
@@ -76,7 +76,7 @@ async function lmdb(values) {
   const raw = open(options);
   const share = bytesOf(values.map((_, key) => raw.getBinary(key) ?? Buffer.alloc(0))) / bytesOf(values);
   await raw.close();
-  rmSync(folder, { recursive: true });
+  removeTestDirectory(folder);
   return { share, packUs, unpackUs };
 }
 

@@ -3,10 +3,9 @@
  * Prints how many records per second a storage makes durable, how fast it reads, and how long it takes to open.
  * Runs on the build: `npx tsc -b packages/storage-lmdb && node packages/storage-lmdb/bench.mjs [folder] [records]`.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { openStorage, verifyFolder } from '@skerry/storage-lmdb';
+import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
 
 const parent = process.argv[2] ?? tmpdir();
 const recordCount = Number(process.argv[3] ?? 1_000_000);
@@ -43,7 +42,7 @@ async function writes(label, { per, inFlight, count }, storage) {
   );
 }
 
-const folder = mkdtempSync(join(parent, 'skerry-bench-'));
+const folder = createTestDirectory('bench', parent);
 try {
   let storage = await openStorage({ folder, events, verify: { budgetMs: 0 } });
   await writes('warm-up', { per: 64, inFlight: 8, count: 50_000 }, storage);
@@ -73,5 +72,5 @@ try {
   const { durationMs, recordsChecked: all } = await verifyFolder(folder, { budgetMs: 60_000 });
   console.log(`full check: ${Math.round(durationMs)} ms for ${all.toLocaleString('en')} records`);
 } finally {
-  rmSync(folder, { recursive: true, force: true });
+  removeTestDirectory(folder);
 }

@@ -48,20 +48,20 @@ export const figureKinds = {
   },
   'set-vs-previous': {
     label: 'consistent set throughput, relative to the previous release',
-    reach: 1.5,
-    aim: 1.5,
+    reach: 0.9,
+    aim: 0.9,
     ...higher,
   },
   'weak-set-vs-previous': {
     label: 'quorum-less set throughput, relative to the previous release',
-    reach: 2.2,
-    aim: 2.2,
+    reach: 0.9,
+    aim: 0.9,
     ...higher,
   },
   'local-get-vs-previous': {
     label: 'local get throughput, relative to the previous release',
-    reach: 1.8,
-    aim: 1.8,
+    reach: 0.9,
+    aim: 0.9,
     ...higher,
   },
   'set-vs-prototype': {

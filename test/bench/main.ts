@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { readFlags, usage, type Flags } from './flags.ts';
 import { installPeers } from './lib/install-peers.ts';
 import { circumstances, isBusy, type Circumstances } from './lib/machine.ts';
@@ -40,8 +41,8 @@ async function main(args: readonly string[]): Promise<number> {
     }
     if (flags.only === null) for (const line of installed.missing) say(line);
     if (flags.profile !== null) mkdirSync(flags.profile, { recursive: true });
-    const folder = mkdtempSync(join(resolve(flags.data ?? tmpdir()), 'skerry-bench-'));
-    process.on('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+    const folder = createTestDirectory('bench', flags.data ?? tmpdir());
+    process.on('exit', () => removeTestDirectory(folder));
     await measure(now, flags, { installed, folder });
     return 0;
   } catch (error) {

@@ -4,7 +4,7 @@ import { electionPlots, electionTable, rampPlots, rampTable } from './experiment
 import type { Ramp } from './experiments/ramp.ts';
 import { secureLines, type Guarded } from './experiments/secure.ts';
 import { startTable, type Start } from './experiments/start.ts';
-import { figureTable, type Figure } from './figures.ts';
+import { figureTable, withBaselineVersion, type Figure } from './figures.ts';
 import type { Measurement } from './lib/measured-system.ts';
 import type { Results, SystemDescription } from './lib/results.ts';
 import { describe, describeCpu, type Series } from './lib/rounds.ts';
@@ -28,7 +28,7 @@ export function figuresReport(data: FiguresData, subtitle: string): Results {
   const page = [
     methodOf(data),
     'Higher is better where the target has ≥, and lower is better where it has ≤. Quartiles are in parentheses.',
-    figureTable(figures),
+    figureTable(withBaselineVersion(figures, data.systems)),
     ...(Object.keys(series).length === 0 ? [] : ['## Rates and CPU time', seriesTable(series)]),
     ...(ramps.length === 0 ? [] : ['## Load ramp on five nodes', rampTable(ramps)]),
   ].join('\n\n');

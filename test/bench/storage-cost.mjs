@@ -5,11 +5,11 @@
  *
  *   node test/bench/storage-cost.mjs [--keys 10000,1000000] [--sets 300000] [--file-mib 8,32] [--value-bytes 256]
  */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 
 const packages = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'packages');
 const { openStorage } = await import(join(packages, 'storage-lmdb', 'dist', 'index.js'));
@@ -31,7 +31,7 @@ const logCommitsKept = 400;
 const stampBytes = 44;
 
 async function measure(keys, fileMib) {
-  const folder = mkdtempSync(join(process.env['SKERRY_BENCH_FOLDER'] ?? tmpdir(), 'skerry-storage-'));
+  const folder = createTestDirectory('storage', process.env['SKERRY_BENCH_FOLDER']);
   const storage = await openStorage({
     folder,
     events: { onFull() {}, onCorrupt() {} },
@@ -56,7 +56,7 @@ async function measure(keys, fileMib) {
     );
   } finally {
     await storage.close();
-    rmSync(folder, { recursive: true, force: true });
+    removeTestDirectory(folder);
   }
 }
 

@@ -69,7 +69,6 @@ async function baselineSystem(against: string, partitions: number | null): Promi
   if (against !== 'previous') return { ...skerrySystem('baseline', resolve(against), partitions), label };
   const obstacle = whyNoBuilds(previousRelease);
   if (obstacle !== null) throw new Error(obstacle);
-  // The package.json of 0.2 still says 0.1.0.
   return {
     ...skerrySystem('baseline', await checkoutOf(previousRelease), partitions),
     label,

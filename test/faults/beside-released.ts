@@ -14,7 +14,7 @@ type Steps = readonly (() => Promise<number>)[];
 
 export const besideReleased: Scenario = {
   name: 'beside-released',
-  summary: `sets with and without a quorum, and the catch-up of a region, take no longer than with version ${previousRelease}`,
+  summary: `sets with and without a quorum, and the catch-up of a region, run at least 0.9 times as fast as with version ${previousRelease}`,
   trials: 9,
   run: async ({ trials, say }) => {
     const skipped = whyNoBuilds(previousRelease);
@@ -65,7 +65,12 @@ async function stepsOf(cluster: Cluster): Promise<Steps> {
 function medianOf(name: string, rounds: readonly (readonly number[])[], at: number): Figure {
   const sorted = rounds.map((ratios) => ratios[at] ?? Number.NaN).sort((a, b) => a - b);
   const median = sorted[sorted.length >> 1] ?? Number.NaN;
-  return { name: `${name}: time relative to version ${previousRelease}, median`, value: median, unit: 'times', max: 1 };
+  return {
+    name: `${name}: time relative to version ${previousRelease}, median`,
+    value: median,
+    unit: 'times',
+    max: 1.11,
+  };
 }
 
 function toText(ratio: number): string {

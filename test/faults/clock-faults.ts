@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { Clocks, hasFaketime } from './lib/clocks.ts';
 import { hurtAgainAndAgain, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
 import { withRegion } from './lib/region.ts';
@@ -18,7 +16,7 @@ export const clockFaults: Scenario = {
   trials,
   run: async (context) => {
     if (!hasFaketime) return { figures: [], violations: [], skipped: 'clock-faults needs faketime' };
-    const folder = mkdtempSync(join(tmpdir(), 'skerry-clocks-'));
+    const folder = createTestDirectory('clocks');
     try {
       const clocks = new Clocks(folder);
       return await withRegion({ env: (node) => clocks.env(node) }, (region) =>
@@ -29,7 +27,7 @@ export const clockFaults: Scenario = {
         ),
       );
     } finally {
-      rmSync(folder, { recursive: true, force: true });
+      removeTestDirectory(folder);
     }
   },
 };

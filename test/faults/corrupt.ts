@@ -1,5 +1,6 @@
-import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { withRegion, type Region } from './lib/region.ts';
 import type { RegionNode } from './lib/region-node.ts';
 import { report, spread, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
@@ -152,6 +153,6 @@ async function isVoter(region: Region, node: RegionNode): Promise<boolean> {
 function asideProblems(node: RegionNode): string[] {
   const aside = /moved the old data to (\S+)/.exec(node.log.slice(node.log.lastIndexOf('moved the old data')))?.[1];
   if (aside === undefined) return ['the damaged data was not set aside'];
-  rmSync(aside, { recursive: true });
+  removeTestDirectory(aside);
   return [];
 }

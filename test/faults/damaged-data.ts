@@ -11,6 +11,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { faultScenario, type Hurt, type Scene } from './lib/fault-run.ts';
 import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
@@ -41,7 +42,7 @@ export const damagedData: Scenario = faultScenario(
       damaging('both meta pages are zeroed', (path) => zero(path, 0, 2 * pageBytes)),
       damaging('the data file is gone', (path) => rmSync(path)),
       damaging('an empty folder under its name', (_, folder) => {
-        rmSync(folder, { recursive: true });
+        removeTestDirectory(folder);
         mkdirSync(folder);
       }),
       {
@@ -57,9 +58,9 @@ export const damagedData: Scenario = faultScenario(
           const calls = scene.callers.calls;
           await until('calls beyond the copy', () => scene.callers.calls > calls + 300);
           await node.kill();
-          rmSync(node.dataFolder, { recursive: true });
+          removeTestDirectory(node.dataFolder);
           cpSync(backup, node.dataFolder, { recursive: true });
-          rmSync(backup, { recursive: true });
+          removeTestDirectory(backup);
           return () => startOrRebuild(scene, node);
         },
       },
@@ -109,7 +110,7 @@ async function startOrRebuild({ region, sometimes, problem }: Scene, node: Regio
   sometimes('rebuilt by one command');
   for (const name of readdirSync(join(node.dataFolder, '..')))
     if (name.startsWith(`${node.name}.`) && existsSync(join(node.dataFolder, '..', name, dataFile)))
-      rmSync(join(node.dataFolder, '..', name), { recursive: true });
+      removeTestDirectory(join(node.dataFolder, '..', name));
 }
 
 /** `shunned`: it runs, and the others will not have it. */

@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { eio, enospc, FailingDisks, hasFiu, type DiskCall } from './lib/failing-disks.ts';
 import { hurtAgainAndAgain, type Hurt, type Scene } from './lib/fault-run.ts';
 import { withRegion } from './lib/region.ts';
@@ -20,7 +18,7 @@ export const failingDisks: Scenario = {
   trials,
   run: async (context) => {
     if (!hasFiu) return { figures: [], violations: [], skipped: 'failing-disks needs fiu-utils and libfiu0' };
-    const folder = mkdtempSync(join(tmpdir(), 'skerry-fiu-'));
+    const folder = createTestDirectory('fiu');
     const disks = new FailingDisks(folder);
     try {
       return await withRegion({ env: () => disks.env() }, (region) =>
@@ -40,7 +38,7 @@ export const failingDisks: Scenario = {
         ),
       );
     } finally {
-      rmSync(folder, { recursive: true, force: true });
+      removeTestDirectory(folder);
     }
   },
 };

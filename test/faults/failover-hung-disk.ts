@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { runFailover } from './lib/failover.ts';
 import { HangingDisks } from './lib/hanging-disk.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
@@ -10,7 +8,7 @@ export const failoverHungDisk: Scenario = {
   summary: 'the disk of the leader hangs under load from 50 clients: another node leads within 2 s',
   trials: 20,
   run: async (context) => {
-    const folder = mkdtempSync(join(tmpdir(), 'skerry-hang-'));
+    const folder = createTestDirectory('hang');
     try {
       const disks = HangingDisks.build(folder);
       if (disks === null) return { figures: [], violations: [], skipped: 'there is no C compiler' };
@@ -34,7 +32,7 @@ export const failoverHungDisk: Scenario = {
         context,
       );
     } finally {
-      rmSync(folder, { recursive: true, force: true });
+      removeTestDirectory(folder);
     }
   },
 };

@@ -1,5 +1,5 @@
-import { rmSync } from 'node:fs';
 import type { Client } from '@skerry/client';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { disksFor, SmallDisk } from './lib/disks.ts';
 import { Region } from './lib/region.ts';
 import { withLastWords } from './lib/last-words.ts';
@@ -30,7 +30,7 @@ export const fullDisk: Scenario = {
     } finally {
       await region.stop();
       for (const disk of place.disks) disk.unmount();
-      rmSync(place.home, { recursive: true, force: true });
+      removeTestDirectory(place.home);
     }
   },
 };

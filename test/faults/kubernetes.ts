@@ -1,14 +1,15 @@
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import type { BedOptions } from './kubernetes/main.ts';
-import { needsPreviousRelease, rows, shortRows } from './kubernetes/rows/index.ts';
-import { checkoutOf, whyNoBuilds } from './lib/builds.ts';
+import { rows } from './kubernetes/rows/index.ts';
+import type { Row } from './kubernetes/trial.ts';
+import { checkoutOf, whyNoBuilds, type Release } from './lib/builds.ts';
 import { skerryBin } from './lib/region-node.ts';
 import { report, tooSlow, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
 
@@ -30,7 +31,7 @@ export const kubernetes: Scenario = {
     const plan = planOf(context);
     if (plan.length === 0)
       return report([], [`--only matches none of: 1.33, 1.34, ${rows.map(({ name }) => name).join(', ')}`]);
-    let skipped = plan.some(([, chosen]) => chosen.some(needsPreviousRelease)) ? whyNoBuilds('0.2') : null;
+    let skipped = whyNoBuilds(...plan.flatMap(([, chosen]) => chosen.flatMap(({ from }) => from ?? [])));
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const reports: Report[] = [];
     for (const [version, chosen] of plan) {
@@ -51,14 +52,12 @@ export const kubernetes: Scenario = {
 };
 
 /** `--only` takes comma-separated texts, each of which is matched against `VERSION ROW`. */
-function planOf({ only, short = false }: ScenarioContext): [Version, string[]][] {
-  const versions: Version[] = short && only === undefined ? ['1.34'] : ['1.33', '1.34'];
-  const candidates = (short && only === undefined ? shortRows : rows).map(({ name }) => name);
-  const texts = (only ?? '').split(',');
-  return versions
-    .map((version): [Version, string[]] => [
+function planOf({ only = '' }: ScenarioContext): [Version, Row[]][] {
+  const texts = only.split(',');
+  return (Object.keys(helmVersions) as Version[])
+    .map((version): [Version, Row[]] => [
       version,
-      candidates.filter((row) => texts.some((text) => `${version} ${row}`.includes(text))),
+      rows.filter(({ name }) => texts.some((text) => `${version} ${name}`.includes(text))),
     ])
     .filter(([, chosen]) => chosen.length > 0);
 }
@@ -83,16 +82,18 @@ async function install(version: Version, { say }: ScenarioContext): Promise<stri
 
 async function runBed(
   version: Version,
-  chosen: Pick<BedOptions, 'programs' | 'rows'>,
-  { short, say }: ScenarioContext,
+  chosen: { readonly programs: string; readonly rows: readonly Row[] },
+  { say }: ScenarioContext,
 ): Promise<Report> {
-  const logs = mkdtempSync(join(tmpdir(), `skerry-kubernetes-${version}-`));
+  const logs = createTestDirectory(`kubernetes-${version}`);
+  const checkouts: Partial<Record<Release, string>> = {};
+  for (const { from } of chosen.rows) if (from !== undefined) checkouts[from] = await checkoutOf(from);
   const options: BedOptions = {
-    ...chosen,
+    programs: chosen.programs,
+    rows: chosen.rows.map(({ name }) => name),
     repository,
-    previousRelease: chosen.rows.some(needsPreviousRelease) ? await checkoutOf('0.2') : null,
+    checkouts,
     logs,
-    isShort: short === true,
     outerNetwork: readlinkSync('/proc/self/ns/net'),
   };
   const main = fileURLToPath(new URL('./kubernetes/main.js', import.meta.url));
@@ -107,7 +108,7 @@ async function runBed(
   if (code !== 0) return report([], [`${version}: the test bed exited with code ${code}; the logs are in ${logs}`]);
 
   const result = JSON.parse(readFileSync(join(logs, 'report.json'), 'utf8')) as Report;
-  if (result.violations.length + tooSlow(result).length === 0) rmSync(logs, { recursive: true });
+  if (result.violations.length + tooSlow(result).length === 0) removeTestDirectory(logs);
   else say(`the logs are in ${logs}`);
   return report(
     result.figures.map((figure) => ({ ...figure, name: `${version} ${figure.name}` })),

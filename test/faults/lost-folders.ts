@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { Expectations, within } from './lib/expect.ts';
 import { withRegion, type Region } from './lib/region.ts';
 import type { RegionNode } from './lib/region-node.ts';
@@ -40,7 +40,7 @@ export const lostFolders: Scenario = {
         const nodesAt = (places: readonly number[]): RegionNode[] => places.flatMap((at) => region.nodes[at] ?? []);
         await fill(region);
         await Promise.all(region.nodes.map((node) => node.kill()));
-        for (const node of nodesAt(lost)) rmSync(node.dataFolder, { recursive: true });
+        for (const node of nodesAt(lost)) removeTestDirectory(node.dataFolder);
         for (const node of nodesAt(order)) {
           node.start({ args: nodesAt(lost).includes(node) ? flags : [] });
           await until(`${node.name} to be up`, () => node.isUp());

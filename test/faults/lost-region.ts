@@ -1,4 +1,5 @@
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, renameSync } from 'node:fs';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { withCluster, type Cluster } from './lib/cluster.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
 import type { Region } from './lib/region.ts';
@@ -135,7 +136,7 @@ function backUp({ nodes }: Region): void {
 
 function putBack({ nodes }: Region): void {
   for (const { dataFolder } of nodes) {
-    rmSync(dataFolder, { recursive: true });
+    removeTestDirectory(dataFolder);
     renameSync(`${dataFolder}.backup`, dataFolder);
   }
 }

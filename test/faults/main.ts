@@ -7,7 +7,7 @@ const usage = `usage: npm run faults -- [NAME…] [--trials N] [--link direct|na
 
 Runs the named fault scenarios, or all of them, on real processes and prints their figures. --link and --seed apply to
 scenarios with several regions. --only selects the variants whose names contain TEXT. --short selects the short variants
-that CI runs. Exits with 0 if no scenario failed, and with 1 otherwise.
+of the test tiers. Exits with 0 if no scenario failed, and with 1 otherwise.
 `;
 
 interface Flags {

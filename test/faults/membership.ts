@@ -1,5 +1,5 @@
-import { rmSync } from 'node:fs';
 import { nodeId, replicaId } from '@skerry/base';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { faultScenario, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
 import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
@@ -64,7 +64,7 @@ export const membership: Scenario = faultScenario(
         const leader = await scene.region.leader();
         const [victim] = scene.region.running.filter((node) => node !== leader) as [RegionNode];
         await victim.kill();
-        rmSync(victim.dataFolder, { recursive: true });
+        removeTestDirectory(victim.dataFolder);
         const via = scene.region.running.map(({ clientUrl }) => clientUrl).join(',');
         victim.start({ args: ['--rebuild', '--via', via] });
         await until('it to be back', () => victim.isReady(), patienceMs);
@@ -121,7 +121,7 @@ function spareOf({ region }: Scene): RegionNode {
 
 /** With an empty folder, under a new incarnation, which the others must be told: its former one may have been back since. */
 function startAnew(node: RegionNode): void {
-  rmSync(node.dataFolder, { recursive: true, force: true });
+  removeTestDirectory(node.dataFolder);
   node.start({ args: ['--join', '--bootstrap', ''] });
 }
 

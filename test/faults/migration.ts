@@ -1,5 +1,6 @@
-import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { binOf, whyNoBuilds } from './lib/builds.ts';
 import { missingPrograms } from './lib/disks.ts';
 import { dyingAtSyncs } from './lib/dying-at-syncs.ts';
@@ -66,7 +67,7 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
 /** Puts back the data directories as version 0.1 left them. */
 function resetDirectories({ nodes }: Region): void {
   for (const { dataFolder } of nodes) {
-    rmSync(dataFolder, { recursive: true });
+    removeTestDirectory(dataFolder);
     cpSync(`${dataFolder}.kept`, dataFolder, { recursive: true });
   }
 }

@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { binOf, previousRelease, whyNoBuilds, type Release } from './lib/builds.ts';
 import { Clocks, hasFaketime } from './lib/clocks.ts';
 import { withCluster, type Cluster } from './lib/cluster.ts';
@@ -25,7 +23,7 @@ export const mixedRegions: Scenario = {
   run: async ({ say, link = 'direct' }) => {
     const skipped = hasFaketime ? whyNoBuilds(previousRelease) : 'there is no faketime';
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    const folder = mkdtempSync(join(tmpdir(), 'skerry-clocks-'));
+    const folder = createTestDirectory('clocks');
     const clocks = new Clocks(folder);
     try {
       const bin = await binOf(previousRelease);
@@ -33,7 +31,7 @@ export const mixedRegions: Scenario = {
         run(cluster, { clocks, say }),
       );
     } finally {
-      rmSync(folder, { recursive: true, force: true });
+      removeTestDirectory(folder);
     }
   },
 };

@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { disksFor, missingPrograms, PowerDisk } from './lib/disks.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
 import { Region } from './lib/region.ts';
@@ -38,7 +38,7 @@ export const powerCutSome: Scenario = {
     } finally {
       await region.stop();
       for (const disk of place.disks) disk.unmount();
-      rmSync(place.home, { recursive: true, force: true });
+      removeTestDirectory(place.home);
     }
   },
 };

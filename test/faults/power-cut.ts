@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { disksFor, missingPrograms, PowerDisk } from './lib/disks.ts';
 import { Region } from './lib/region.ts';
 import { withLastWords } from './lib/last-words.ts';
@@ -35,7 +35,7 @@ export const powerCut: Scenario = {
     } finally {
       await region.stop();
       for (const disk of place.disks) disk.unmount();
-      rmSync(place.home, { recursive: true, force: true });
+      removeTestDirectory(place.home);
     }
   },
 };

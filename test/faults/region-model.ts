@@ -1,8 +1,6 @@
 import { randomPick, SeededRandom } from '@skerry/base';
 import type { Client, Entry } from '@skerry/client';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { Clocks, hasFaketime } from './lib/clocks.ts';
 import { withCluster, type Cluster } from './lib/cluster.ts';
 import { entryText, localViews, viewDifferences } from './lib/local-views.ts';
@@ -91,7 +89,7 @@ async function runSeed(
   context: ScenarioContext,
   totals: Totals,
 ): Promise<{ readonly problems: readonly string[] }> {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-clocks-'));
+  const folder = createTestDirectory('clocks');
   const clocks = new Clocks(folder);
   const link = context.link === undefined ? {} : { link: context.link };
   try {
@@ -101,7 +99,7 @@ async function runSeed(
     });
     return { problems: violations };
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    removeTestDirectory(folder);
   }
 }
 

@@ -5,16 +5,17 @@ import type { RegionNode } from './lib/region-node.ts';
 import { report, spread, type Figure, type Scenario } from './lib/scenario.ts';
 import { until } from './lib/until.ts';
 
-const keyCount = 1_000_000;
+const fullKeyCount = 1_000_000;
 const mebibyte = 1_024 * 1_024;
 
 /** Measures the restart of a node with a million keys. Every other restart is after a SIGKILL. */
 export const restartSize: Scenario = {
   name: 'restart-size',
-  summary: `restart a node with ${keyCount} keys of 256 bytes: time until ready, and memory`,
+  summary: `restart a node with ${fullKeyCount} keys of 256 bytes: time until ready, and memory`,
   trials: 10,
-  run: ({ trials, say }) =>
+  run: ({ trials, short = false, say }) =>
     withRegion({ nodes: 1 }, async (region) => {
+      const keyCount = short ? fullKeyCount / 20 : fullKeyCount;
       const node = region.nodes[0] as RegionNode;
       const fillSeconds = await fill(region, keyCount, say);
       const local: number[] = [];
@@ -31,7 +32,7 @@ export const restartSize: Scenario = {
         local.push(localMs);
         consistent.push(consistentMs);
         const atReady = await memoryOf(node);
-        violations.push(...(await readSome(region)));
+        violations.push(...(await readSome(region, keyCount)));
         heap = most(heap, most(atReady, await memoryOf(node)));
         say(`restart ${trial + 1}: ${localMs.toFixed(0)} and ${consistentMs.toFixed(0)} ms`);
       }
@@ -78,7 +79,7 @@ function most(a: Memory, b: Memory): Memory {
 }
 
 /** Reads keys all over and a long listing; returns what was not as written. */
-async function readSome(region: Region): Promise<string[]> {
+async function readSome(region: Region, keyCount: number): Promise<string[]> {
   const client = await region.client();
   const wrong: string[] = [];
   const indices = Array.from({ length: 10_000 }, (_, i) => (i * 99_991) % keyCount);

@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
 import { HangingDisks } from './lib/hanging-disk.ts';
 import { withRegion } from './lib/region.ts';
@@ -15,7 +13,7 @@ export const slowDisks: Scenario = {
   summary: 'syncs take 50 to 500 ms longer, or hang for 30 s, at the leader, a follower, or all',
   trials,
   run: async (context) => {
-    const folder = mkdtempSync(join(tmpdir(), 'skerry-hang-'));
+    const folder = createTestDirectory('hang');
     try {
       const disks = HangingDisks.build(folder);
       if (disks === null) return { figures: [], violations: [], skipped: 'slow-disks: there is no C compiler' };
@@ -28,7 +26,7 @@ export const slowDisks: Scenario = {
         ),
       );
     } finally {
-      rmSync(folder, { recursive: true, force: true });
+      removeTestDirectory(folder);
     }
   },
 };

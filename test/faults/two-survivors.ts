@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { removeTestDirectory } from '../lib/directories.mjs';
 import { Expectations, within } from './lib/expect.ts';
 import { withRegion, type RegionOptions } from './lib/region.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
@@ -42,7 +42,7 @@ export const twoSurvivors: Scenario = {
           return (await holder.status())?.partitions[0]?.pending === writes;
         });
         await origin.kill();
-        rmSync(origin.dataFolder, { recursive: true });
+        removeTestDirectory(origin.dataFolder);
         if (trial % 2 === 0) {
           await holder.kill();
           holder.start();

@@ -1,17 +1,16 @@
 import type { Client } from '@skerry/client';
-import { binOf, clientOf, previousRelease, whyNoBuilds, type Release } from './lib/builds.ts';
+import { binOf, clientOf, releases, whyNoBuilds, type Release } from './lib/builds.ts';
 import { skerryBin, type RegionNode } from './lib/region-node.ts';
 import { withRegion, type Region } from './lib/region.ts';
 import { report, type Scenario } from './lib/scenario.ts';
 
-const releases: readonly Release[] = ['0.1', '0.2'];
 const bootstrapToken = 'the-bootstrap-token-of-this-scenario';
 const leasedKey = 'shop/leased';
 
 /** Fault F13: tickets, receipts and leases that a release gave out keep working during and after the upgrade. */
 export const upgradeHandles: Scenario = {
   name: 'upgrade-handles',
-  summary: 'tickets, receipts and leases of 0.1 and 0.2 survive the upgrade',
+  summary: 'tickets, receipts and leases of every release survive the upgrade',
   trials: 1,
   run: async ({ say }) => {
     const skipped = whyNoBuilds(...releases);
@@ -24,7 +23,7 @@ export const upgradeHandles: Scenario = {
       const found = await withRegion({ bin: await binOf(release), settings }, (region) => upgrade(region, release));
       violations.push(...found.map((violation) => `from ${release}: ${violation}`));
     }
-    return report([], violations);
+    return report([{ name: 'releases upgraded', value: releases.length, unit: 'count' }], violations);
   },
 };
 
@@ -52,7 +51,7 @@ async function upgrade(region: Region, release: Release): Promise<string[]> {
 
     const violations: string[] = [];
     // Nodes of 0.1 cannot run beside this version, so they all restart together.
-    for (const nodes of release === previousRelease ? region.nodes.map((node) => [node]) : [region.nodes]) {
+    for (const nodes of release === '0.1' ? [region.nodes] : region.nodes.map((node) => [node])) {
       await Promise.all(nodes.map((node) => node.stop()));
       for (const node of nodes) node.start({ bin: skerryBin });
       await region.ready();

@@ -28,9 +28,10 @@ describe(`a decoder that is fed with broken input (seed ${seed})`, () => {
     '%s: takes it or refuses it with its own error, in bounded time and memory',
     (_, target) => {
       const endMs = performance.now() + msEach;
-      const { cases, refused, findings } = fuzz(target, seed, (done) =>
-        seconds > 0 ? performance.now() < endMs : done < casesMax,
-      );
+      const { cases, refused, findings } = fuzz(target, {
+        seed,
+        goesOn: (done) => (seconds > 0 ? performance.now() < endMs : done < casesMax),
+      });
       expect(findings.map(({ input, what, ...rest }) => `${JSON.stringify(rest)} ${what}\n${input}`)).toEqual([]);
       // Where nothing is ever refused or ever taken, the mutations prove nothing.
       expect(cases).toBeGreaterThan(0);
@@ -42,9 +43,12 @@ describe(`a decoder that is fed with broken input (seed ${seed})`, () => {
 
 describe('the driver', () => {
   const sample = [Uint8Array.of(1, 2, 3, 4, 5)];
-  const found = (decode: (bytes: Uint8Array) => unknown): string => {
+  const found = (decode: (bytes: Uint8Array) => unknown, options: { batchMsMax?: number } = {}): string => {
     const target: Target = ofBytes('planted', sample, (bytes) => (bytes === sample[0] ? null : decode(bytes)));
-    return fuzz(target, 1, (cases) => cases < 300).findings.map(({ what }) => what)[0] ?? 'nothing';
+    return (
+      fuzz(target, { ...options, seed: 1, goesOn: (cases) => cases < 300 }).findings.map(({ what }) => what)[0] ??
+      'nothing'
+    );
   };
 
   it('notices an error that is not of the decoder', () => {
@@ -57,9 +61,12 @@ describe('the driver', () => {
 
   it('notices a loop that does not end', () => {
     expect(
-      found((bytes) => {
-        while (bytes.length > 40);
-      }),
+      found(
+        (bytes) => {
+          while (bytes.length > 40);
+        },
+        { batchMsMax: 100 },
+      ),
     ).toContain('timed out');
   });
 
@@ -81,8 +88,7 @@ describe('the driver', () => {
               return drawn;
             },
           },
-          one,
-          (cases) => cases < 5,
+          { seed: one, goesOn: (cases) => cases < 5 },
         );
         return text;
       });

@@ -1,11 +1,11 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { alone } from '../../infra/lib/alone.mjs';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 
 test('one build at a time, also after one that was killed', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-alone-'));
+  const folder = createTestDirectory('alone');
   const said = vi.spyOn(console, 'error').mockImplementation(() => {});
   try {
     const file = join(folder, 'dist', '.building');
@@ -28,6 +28,6 @@ test('one build at a time, also after one that was killed', async () => {
     expect(said).toHaveBeenCalledWith('Waiting for another build of this checkout…');
   } finally {
     said.mockRestore();
-    rmSync(folder, { recursive: true, force: true });
+    removeTestDirectory(folder);
   }
 });

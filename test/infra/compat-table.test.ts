@@ -1,19 +1,20 @@
 import { expect, test } from 'vitest';
 import { compatTable, type CompatMeta } from '../../infra/lib/compat-table.mjs';
+import type { TestResult } from '../../infra/lib/report.mjs';
 
-function result(status: string, meta: Pick<CompatMeta, 'scenario' | 'server' | 'detail'>) {
-  return { status, meta: { compat: { client: 'tool', version: '1.2', needs: [], ...meta } } };
+function result(status: TestResult['status'], meta: Pick<CompatMeta, 'scenario' | 'server' | 'detail'>): TestResult {
+  return { name: 'test', status, meta: { compat: { client: 'tool', version: '1.2', needs: [], ...meta } } };
 }
 
 test('the table of clients has one row per scenario, with the result on each server', () => {
-  const assertionResults = [
+  const tests: TestResult[] = [
     result('passed', { scenario: 'locks', server: 'real' }),
     result('failed', { scenario: 'locks', server: 'skerry' }),
     result('skipped', { scenario: 'spans regions', server: 'skerry' }),
     result('passed', { scenario: 'is fast', server: 'both', detail: '1.1x' }),
-    { status: 'passed', meta: {} },
+    { name: 'other', status: 'passed', meta: {} },
   ];
-  expect(compatTable({ testResults: [{ name: 'tool', assertionResults }] }).split('\n')).toEqual([
+  expect(compatTable([{ path: 'tool', durationMs: 0, hasFailed: true, tests }]).split('\n')).toEqual([
     '| client | version | scenario      | real server | Skerry        |',
     '| ------ | ------- | ------------- | ----------- | ------------- |',
     '| tool   | 1.2     | locks         | passed      | FAILED        |',

@@ -1,15 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import { addCounts, countsOfReport, parseSummary, summaryLine } from '../../infra/lib/counts.mjs';
+import { addCounts, parseSummary, summaryLine } from '../../infra/lib/counts.mjs';
+import { countsOfReport, type FileResult, type TestResult } from '../../infra/lib/report.mjs';
 
-function file(status: string, ...tests: string[]) {
-  return { status, assertionResults: tests.map((result) => ({ status: result })) };
+function file(status: string, ...results: TestResult['status'][]): FileResult {
+  const tests = results.map((result) => ({ name: 'test', status: result, meta: {} }));
+  return { path: 'file', durationMs: 0, hasFailed: status === 'failed', tests };
 }
 
 describe('the sum of a test run', () => {
   test.each([
     [
       'tests that pass, fail and are left out',
-      [file('failed', 'passed', 'failed', 'pending', 'todo')],
+      [file('failed', 'passed', 'failed', 'skipped', 'skipped')],
       1,
       { passed: 1, failed: 1, skipped: 2 },
     ],
@@ -34,8 +36,8 @@ describe('the sum of a test run', () => {
     ['no tests at all', [], 0, { passed: 0, failed: 1, skipped: 0 }],
     ['a run in which every test is skipped', [file('passed', 'skipped')], 0, { passed: 0, failed: 0, skipped: 1 }],
     ['a clean run', [file('passed', 'passed', 'passed')], 0, { passed: 2, failed: 0, skipped: 0 }],
-  ])('counts %s', (_, testResults, exitCode, counts) => {
-    expect(countsOfReport({ testResults }, exitCode)).toEqual(counts);
+  ])('counts %s', (_, report, exitCode, counts) => {
+    expect(countsOfReport(report, exitCode)).toEqual(counts);
   });
 
   test('counts a report that is missing as one failure', () => {

@@ -20,5 +20,5 @@ test('a program is missing unless it is on PATH or its variable names it', () =>
   vi.stubEnv('PATH', '');
   vi.stubEnv('SKERRY_CHROMIUM', '');
   vi.stubEnv('SKERRY_NATS_SERVER', 'elsewhere');
-  expect(missingPrograms()).toEqual(systemPrograms.filter(({ name }) => name !== 'nats-server'));
+  expect(missingPrograms(systemPrograms)).toEqual(systemPrograms.filter(({ name }) => name !== 'nats-server'));
 });

@@ -1,12 +1,15 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 
-/**
- * Below the range that the system takes for outgoing connections (from 32768 on), which might take the port of a node
- * that is down, and below the fixed ports of the tests that start a whole dev cluster (from 18500 on).
+/*
+ * All these ports are below 32768. From there on, the system assigns ports to outgoing connections, which could take the
+ * port of a node that is down.
  */
 const portMin = 11_000;
 const portMax = 18_000;
+const basePortMax = 32_000;
+/** A dev cluster's regions are 100 ports apart, and the first starts 100 above the base port. */
+const basePortSpan = 400;
 const blockSize = 100;
 
 /** What is left of the block that this process holds. */
@@ -26,18 +29,18 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** A `--base-port` for a dev cluster of up to two regions, reserved until this process exits. */
+/** A `--base-port` for a dev cluster of up to three regions, reserved until this process exits. */
 export async function freeBasePort(): Promise<number> {
-  const span = 300;
-  for (let base = 30_000; base + span <= 32_700; base += span) {
-    const reservation = await listen(base + span - 1);
+  for (let base = portMax; base <= basePortMax; base += basePortSpan) {
+    const last = base + basePortSpan - 1;
+    const reservation = await listen(last);
     if (reservation === null) continue;
     reservation.unref();
     let port = base;
-    while (port < base + span - 1 && (await isFree(port))) port++;
-    if (port === base + span - 1) return base;
+    while (port < last && (await isFree(port))) port++;
+    if (port === last) return base;
   }
-  throw new Error('no range of free ports between 30000 and 32700');
+  throw new Error(`no range of ${basePortSpan} free ports between ${portMax} and ${basePortMax}`);
 }
 
 /** A process reserves a block by listening on its first port until the process exits. */

@@ -9,7 +9,7 @@ import type { Result } from './lib/result.ts';
 import { WorkingCopy } from './lib/working-copy.ts';
 
 const here = dirname(fileURLToPath(import.meta.url));
-const root = join(here, '..', '..', '..');
+const root = join(here, '..', '..', '..', '..');
 
 const usage = `usage: npm run planted -- [NAME…] [--seeds N] [--list]
   NAME…       test only these mutations (default: all)

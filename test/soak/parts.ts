@@ -14,6 +14,7 @@ const simulatorModes = [
   '--voters',
   '--history',
   '--history --splits',
+  '--front-ends',
   '--placement',
   '--splits',
   '--lasting',

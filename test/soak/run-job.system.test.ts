@@ -1,12 +1,12 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { runJob } from './run-job.ts';
 
-const cwd = mkdtempSync(join(tmpdir(), 'skerry-job-'));
+const cwd = createTestDirectory('job');
 const logFile = join(cwd, 'log');
-afterAll(() => rmSync(cwd, { recursive: true }));
+afterAll(() => removeTestDirectory(cwd));
 
 test.each([
   ['echo "1 passed, 0 failed"', 'passed'],

@@ -1,10 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
+import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import type { Job, Outcome } from './schedule.ts';
 
 export interface JobOptions {
@@ -21,7 +20,7 @@ const cleanupMsMax = 5_000;
 /** Runs a job in its own process group, so that interrupting it also stops every process that it started. */
 export async function runJob({ command }: Job, { cwd, logFile, signal }: JobOptions): Promise<Outcome> {
   const log = openSync(logFile, 'w');
-  const temporary = mkdtempSync(join(tmpdir(), 'skerry-soak-'));
+  const temporary = createTestDirectory('soak');
   const env = { ...process.env, TMPDIR: temporary };
   const child = spawn(command, { cwd, env, shell: true, detached: true, stdio: ['ignore', log, log] });
   closeSync(log);
@@ -36,7 +35,7 @@ export async function runJob({ command }: Job, { cwd, logFile, signal }: JobOpti
   const outcome = outcomeOf(code, stripVTControlCharacters(readFileSync(logFile, 'utf8')));
   if (child.pid !== undefined) await stopGroup(child.pid);
   // A failed scenario leaves its histories and logs there, and its output names them.
-  if (outcome !== 'failed') rmSync(temporary, { recursive: true, force: true });
+  if (outcome !== 'failed') removeTestDirectory(temporary);
   return outcome;
 }
 

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { faultTable } from '../faults/lib/fault-table.ts';
 import { scenarios } from '../faults/scenarios.ts';
-import { readSource } from './source.ts';
+import { importsOf } from './layers.ts';
+import { readFiles, readSource } from './source.ts';
 
 const rows = new Map(
   [...readSource('test/faults/README.md').text.matchAll(/^\| (F\d+) \| (.*) \|$/gm)].map(([, row = '', rest = '']) => {
@@ -37,5 +38,23 @@ describe('the table of faults', () => {
   it('names each scenario once', () => {
     const names = scenarios.map(({ name }) => name);
     expect(names).toEqual([...new Set(names)]);
+  });
+});
+
+describe('the fault scenarios', () => {
+  /** A scenario's name is that of its file or directory. */
+  const importedBy = (suffix: string): string[] =>
+    readFiles('test/integration', [suffix])
+      .flatMap(({ text }) => importsOf(text))
+      .flatMap(({ specifier }) => /\.\.\/\.\.\/faults\/([\w-]+)(?:\/scenario)?\.ts$/.exec(specifier)?.[1] ?? []);
+
+  it('all run in CI or in the release tier', () => {
+    // The release tier runs `kubernetes` as a part of its own.
+    const inTiers = new Set([...importedBy('.system.test.ts'), ...importedBy('.release.test.ts'), 'kubernetes']);
+    expect(scenarios.map(({ name }) => name).filter((name) => !inTiers.has(name))).toEqual([]);
+  });
+
+  it('take up five places in CI', () => {
+    expect(importedBy('.system.test.ts')).toHaveLength(5);
   });
 });

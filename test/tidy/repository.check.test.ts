@@ -15,6 +15,7 @@ import {
   socketFindings,
   sleepingTestFindings,
   suppressionFindings,
+  testDirectoryFindings,
 } from './rules.ts';
 import {
   readFiles,
@@ -86,6 +87,7 @@ describe('repository rules:', () => {
     ['sockets are opened in one place', socketFindings],
     ['no skipped test without a reason', skippedTestFindings],
     ['no suppression without a reason', suppressionFindings],
+    ['tests create and remove directories through one helper', testDirectoryFindings],
     ['no test that sleeps without a reason', sleepingTestFindings],
   ])('%s', (_name, rule) => {
     expect(findingsOf(rule)).toBe('');

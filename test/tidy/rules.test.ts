@@ -11,6 +11,7 @@ import {
   socketFindings,
   sleepingTestFindings,
   suppressionFindings,
+  testDirectoryFindings,
 } from './rules.ts';
 import type { Finding, SourceFile } from './source.ts';
 
@@ -212,6 +213,19 @@ describe('rules', () => {
     ];
     expect(skippedTestFindings(source('a.test.ts', ...good))).toEqual([]);
     expect(skippedTestFindings(source('a.test.ts', '// why', "test.only('a', f);"))).toHaveLength(1);
+  });
+
+  test('test code creates and removes directories only through the helper', () => {
+    const lines = [
+      'mkdtempSync(a);',
+      'await fs.rm(a, {',
+      '  recursive: true });',
+      'rmSync(file);',
+      'cpSync(a, b, { recursive: true });',
+    ];
+    for (const path of ['packages/a/src/b.test.ts', 'packages/a/src/testing/b.ts', 'test/faults/b.ts'])
+      expect(linesOf(testDirectoryFindings(source(path, ...lines)))).toEqual([1, 2]);
+    expect(testDirectoryFindings(source('packages/a/src/b.ts', ...lines))).toEqual([]);
   });
 
   test('no check is switched off without a reason', () => {

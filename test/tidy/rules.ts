@@ -84,7 +84,7 @@ export function skippedTestFindings(file: SourceFile): Finding[] {
     /\b(?:test|it|describe|suite)(?:\.\w+)*\.only\b/,
     () => '.only leaves the other tests out: remove it',
   );
-  const conditional = /\b(?:test|it|describe|suite)(?:\.\w+)*\.(skip|skipIf|runIf|todo)\b|\bcontext\.skip\(/;
+  const conditional = /\b(?:test|it|describe|suite)(?:\.\w+)*\.(skip|skipIf|runIf|todo|fails)\b|\bcontext\.skip\(/;
   const skipped = findLines(
     file,
     code,
@@ -111,6 +111,20 @@ export function suppressionFindings(file: SourceFile): Finding[] {
     pattern,
     ([word]) => `${word.trim()} without a reason: say why after it (-- reason)`,
   );
+}
+
+const directoryHelper = 'test/lib/directories.mjs';
+
+/** Test code that creates a temporary directory, or removes a directory tree, without the helper that guards the removal. */
+export function testDirectoryFindings(file: SourceFile): Finding[] {
+  const isTestCode = isTest(file.path) || /^test\/|\/testing\/|\/bench[\w-]*\.mjs$/.test(file.path);
+  if (!isTestCode || file.path === directoryHelper) return [];
+  const code = codeOnly(file.text);
+  return [...code.matchAll(/\bmkdtemp(?:Sync)?\(|\b(?:rm|rmdir)(?:Sync)?\([^;]*?\brecursive\b/g)].map(({ index }) => ({
+    path: file.path,
+    line: code.slice(0, index).split('\n').length,
+    message: `use createTestDirectory and removeTestDirectory of ${directoryHelper}`,
+  }));
 }
 
 /** Folders of somebody's machine have no place in a repository. */

@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { CompiledCode } from './compiled-code.ts';
 
 // V8 remembers what this process has compiled; each start shall be as that of a new one.
@@ -12,7 +12,7 @@ let folder: string;
 let kept: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-compiled-'));
+  folder = createTestDirectory('compiled');
   kept = join(folder, 'kept');
   writeFileSync(join(folder, 'sum.cjs'), 'exports.sum = (a, b) => a + b;');
   writeFileSync(
@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  rmSync(folder, { recursive: true, force: true });
+  removeTestDirectory(folder);
 });
 
 /** Loads, runs and keeps, as one process would. */

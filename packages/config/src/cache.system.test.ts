@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SkerryError } from '@skerry/client';
 import { afterAll, expect, test } from 'vitest';
 import { z } from 'zod';
+import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { bindConfig, type ConfigProblem } from './config.ts';
 import { FakeStore } from './testing/fake-store.ts';
 
-const directory = await mkdtemp(join(tmpdir(), 'skerry-config-'));
-afterAll(() => rm(directory, { recursive: true }));
+const directory = createTestDirectory('config');
+afterAll(() => removeTestDirectory(directory));
 const unreachable = (): Promise<never> => Promise.reject(new SkerryError({ code: 'NO_ENDPOINT' }));
 const schema = z.object({ port: z.number() });
 

@@ -1,9 +1,9 @@
 import { SkerryError } from '@skerry/client';
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
+import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { bindConfig, type Config, type ConfigOptions, type ConfigProblem, type ConfigSource } from './config.ts';
 import type { StandardSchema } from './schema.ts';
 import { FakeStore } from './testing/fake-store.ts';
@@ -16,13 +16,13 @@ let file: string;
 const open: { close(): Promise<void> }[] = [];
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'skerry-config-'));
+  folder = createTestDirectory('config');
   file = join(folder, 'cache', 'settings');
 });
 
 afterEach(async () => {
   for (const config of open.splice(0)) await config.close();
-  await rm(folder, { recursive: true });
+  removeTestDirectory(folder);
 });
 
 async function bind<T>(source: ConfigSource, options: ConfigOptions<T>): Promise<Config<T>> {

@@ -27,7 +27,7 @@ import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wi
 
 /**
  * A frame is one binary WebSocket message that carries all messages of one turn of the event loop, in order. A message
- * is an array: its tag, then its fields by position. See docs/protocol.md. `bytes`: about how many it will take, where that is known.
+ * is an array: its tag, then its fields by position. See packages/protocol/README.md. `bytes`: about how many it will take, where that is known.
  */
 export function encodeFrame(messages: readonly (ClientMessage | ServerMessage)[], bytes = 0): Uint8Array {
   if (!messages.some(isHot)) return packWire(messages.map(writeMessage), bytes);

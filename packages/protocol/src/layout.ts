@@ -17,7 +17,7 @@ export class Refusal extends Error {
 
 /** How one type of field stands in a positional array. `read` throws {@link Refusal} on everything that `schemas.ts` refuses. */
 export interface Field<T> {
-  /** For docs/protocol.md. */
+  /** For packages/protocol/README.md. */
   readonly name: string;
   readonly write: (value: T) => Wire;
   readonly read: (wire: Wire | undefined) => T;
@@ -171,7 +171,7 @@ export function list<T>(field: Field<T>): Field<readonly T[]> {
 }
 
 export interface RecordField<T> extends Field<T> {
-  /** For docs/protocol.md: name and type of every field. */
+  /** For packages/protocol/README.md: name and type of every field. */
   readonly fields: readonly (readonly [string, string])[];
   readonly plan: Plan;
 }
@@ -211,7 +211,7 @@ type TypeAlternatives<T extends Typed> = {
 };
 
 export interface UnionField<T> extends Field<T> {
-  /** For docs/protocol.md: name, tag and fields of every alternative. */
+  /** For packages/protocol/README.md: name, tag and fields of every alternative. */
   readonly alternatives: readonly {
     readonly kind: string;
     readonly tag: number;

@@ -379,7 +379,7 @@ const seenPartition = record<SeenMessage['partitions'][number]>('seen partition'
   promoted: dot,
 });
 
-/** For docs/protocol.md: everything that stands in messages as an array of its fields. */
+/** For packages/protocol/README.md: everything that stands in messages as an array of its fields. */
 export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>[] = [
   writeIdLayout,
   after,

@@ -8,7 +8,7 @@ import { clientMessageSchema, jsonSchemaOf, serverMessageSchema } from './schema
 
 /**
  * The messages and their layout, by version of the protocol. When this fails: raise `protocolVersion`, add a line here,
- * and say in CHANGELOG and docs/protocol.md what changed. The hash of a version that was not released yet may change, and that of a
+ * and say in CHANGELOG and packages/protocol/README.md what changed. The hash of a version that was not released yet may change, and that of a
  * released one where whoever does not know the rest is never sent it (see `later-types.ts`).
  */
 const released: Readonly<Record<number, string>> = {

@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { dialNode, nodeUri, proofOfWebSocket, request, type LiveCertificates } from '@skerry/sockets';
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import {
   foreignCertificate,
   type ForeignCertificate,
@@ -28,14 +28,14 @@ beforeAll(async () => {
 });
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-certificate-checks-'));
+  folder = createTestDirectory('certificate-checks');
   mkdirSync(join(folder, 'tls'));
   lines = [];
 });
 
 afterEach(() => {
   vi.useRealTimers();
-  rmSync(folder, { recursive: true });
+  removeTestDirectory(folder);
 });
 
 type Files = Partial<ForeignOrder> & { readonly trust?: 'root' | 'intermediate'; readonly separator?: string };

@@ -1,7 +1,7 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { makeCertificates } from '../../cli/src/certs/folder.ts';
 import { filesOf } from '../../cli/src/certs/files.ts';
 import { type ConfigError, loadConfig, type ServerConfig } from './config.ts';
@@ -12,12 +12,12 @@ const hosts = ['localhost', '127.0.0.1'];
 let folder = '';
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-certificates-'));
+  folder = createTestDirectory('certificates');
   const nodes = ['a', 'b'].map((node) => ({ cluster: 'test', region: 'north', node, hosts }));
   await makeCertificates({ folder, nodes, clients: ['ops'], days: 30 });
 });
 
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => removeTestDirectory(folder));
 
 function configOf(name: string, change: object = {}): ServerConfig {
   const { ca: tlsCa, cert: tlsCert, key: tlsKey } = filesOf(folder, name);

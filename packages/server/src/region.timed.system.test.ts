@@ -1,5 +1,5 @@
-import { rmSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
+import { removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { expectTimeBelow } from '../../../test/lib/timing.ts';
 import { TestClient } from './testing/test-client.ts';
 import { TestRegion } from './testing/region.ts';
@@ -149,7 +149,7 @@ test('a node that lost its folder is refused under its name until the members ta
   const lost = names.find((name) => name !== region.leader()) ?? '';
   const live = names.find((name) => name !== lost) ?? '';
   await region.kill(lost);
-  rmSync(region.node(lost).dataFolder, { recursive: true });
+  removeTestDirectory(region.node(lost).dataFolder);
   await region.startNode(lost, { bootstrap: names });
   const refused = async () =>
     (await (await fetch(`${region.node(live).server?.adminUrl}/metrics`)).text()).includes('WRONG_INCARNATION');
@@ -157,7 +157,7 @@ test('a node that lost its folder is refused under its name until the members ta
   expect(region.node(live).server?.status().peers).not.toContain(lost);
 
   await region.kill(lost);
-  rmSync(region.node(lost).dataFolder, { recursive: true });
+  removeTestDirectory(region.node(lost).dataFolder);
   await region.startNode(lost, { join: true });
   const { replica, peerUrl, clientUrl, adminUrl } = await region.adminStatus(lost);
   const member = { node: lost, peerUrl, clientUrl, adminUrl, replica };

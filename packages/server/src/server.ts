@@ -101,7 +101,7 @@ export async function startServer(
   });
   const server = new NodeServer({
     config,
-    version: parts.version ?? '0.3.0',
+    version: parts.version ?? '0.4.0',
     storage,
     log,
     logLinesDropped,

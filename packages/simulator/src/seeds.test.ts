@@ -3,22 +3,22 @@ import { withUsers } from './draw-users.ts';
 import { runSeed } from './run-seed.ts';
 import { expectNoViolation, testSeeds } from './testing/seeds.ts';
 
-// A few quick seeds per mode. `seeds.soak.test.ts` has more, and `npm run soak` also draws fresh ones.
+// One quick seed per mode; `--bank` follows below. `seeds.soak.test.ts` has more, and `npm run soak` also draws fresh ones.
 testSeeds({
-  '': [1, 3, 5, 6, 7, 8, 10, 11],
-  '--users': [1, 2, 3],
-  '--evictions': [8, 19, 23],
-  '--returns': [1, 98, 247],
-  '--placement': [18, 57, 79],
-  '--splits': [16, 1, 3],
-  '--placement --splits': [1_023, 1_028],
+  '': [3],
+  '--users': [3],
+  '--evictions': [8],
+  '--returns': [1],
+  '--placement': [18],
+  '--splits': [16],
+  '--placement --splits': [1_023],
   '--bank --placement': [41_015],
   '--bank --splits': [108],
-  '--lasting': [1, 2],
-  '--voters': [1, 2, 68],
-  '--history': [1, 2],
-  '--front-ends': [1, 1_021_156_981],
-  '--history --splits': [250_372_311, 407_714_214],
+  '--lasting': [1],
+  '--voters': [1],
+  '--history': [1],
+  '--front-ends': [1_021_156_981],
+  '--history --splits': [250_372_311],
 });
 
 it('money moves between partitions, and the sum stays the same', async () => {

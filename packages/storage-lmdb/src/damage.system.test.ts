@@ -2,6 +2,7 @@ import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { StorageCorruptError } from '@skerry/replica';
+import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { dataFileName } from './environment.ts';
 import { verifyFolder } from './guard.ts';
 import { RecordedEvents, temporaryFolder } from './testing/folders.ts';
@@ -12,9 +13,8 @@ const recordCount = 3_000;
 const value = (i: number): Uint8Array => new TextEncoder().encode(`value ${i} `.repeat(12));
 const key = (i: number): string => `${i % 10 === 0 ? 'log' : 'kv'}/${String(i).padStart(6, '0')}`;
 
-/** The folder of a sound storage with small records, a few large ones, free pages, and a tree of three levels. */
-async function makeFolder(): Promise<string> {
-  const folder = temporaryFolder();
+/** Creates a sound storage with small records, a few large ones, free pages, and a tree of three levels. */
+async function fill(folder: string): Promise<void> {
   const storage = await openTree({ folder, events: new RecordedEvents() });
   for (let from = 0; from < recordCount; from += 500) {
     await storage.submit(Array.from({ length: 500 }, (_, i) => ({ key: key(from + i), value: value(from + i) })));
@@ -22,14 +22,15 @@ async function makeFolder(): Promise<string> {
   await storage.submit([0, 1, 2].map((i) => ({ key: `big/${i}`, value: new Uint8Array(20_000).fill(i) })));
   await storage.submit(Array.from({ length: 50 }, (_, i) => ({ key: key(i), value: null })));
   await storage.close();
-  return folder;
 }
 
 /** The same file, kept as bytes, since a temporary folder lives for one test. */
 let sound: { readonly data: Buffer; readonly identity: Buffer };
 beforeAll(async () => {
-  const folder = await makeFolder();
+  const folder = createTestDirectory('storage');
+  await fill(folder);
   sound = { data: readFileSync(join(folder, dataFileName)), identity: readFileSync(join(folder, 'SKERRY')) };
+  removeTestDirectory(folder);
 });
 
 function folderWith(data: Uint8Array): string {

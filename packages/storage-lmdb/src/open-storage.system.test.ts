@@ -194,7 +194,6 @@ describe('retireFolder', () => {
     const fresh = await open(folder);
     expect(fresh.identity.replica).not.toBe(old.identity.replica);
     await Promise.all([old.close(), fresh.close()]);
-    rmSync(aside, { recursive: true });
   });
 
   it('retires twice at the same moment without loss', async () => {
@@ -202,7 +201,6 @@ describe('retireFolder', () => {
     const asides = [retireFolder(folder, 0), retireFolder(folder, 0)];
     expect(new Set(asides).size).toBe(2);
     expect(existsSync(join(asides[0] as string, dataFileName))).toBe(true);
-    for (const aside of asides) rmSync(aside, { recursive: true });
   });
 
   it('refuses a folder that is open, and one that is not there', async () => {

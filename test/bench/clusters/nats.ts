@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kvm } from '@nats-io/kv';
 import { connect } from '@nats-io/transport-node';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { natsBucket } from '../sessions/nats.ts';
 import type { SystemUnderTest } from './cluster.ts';
@@ -53,13 +53,13 @@ export function natsSystem(program: string, version: string, sync: NatsSync): Sy
 
 /** `sync_interval: always` came with 2.10; an older server refuses the word. */
 export function knowsSyncAlways(program: string): boolean {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-bench-nats-'));
+  const folder = createTestDirectory('bench-nats');
   try {
     const file = join(folder, 'nats.conf');
     writeFileSync(file, jetstream(join(folder, 'data'), 'always'));
     return spawnSync(program, ['-t', '-c', file]).status === 0;
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    removeTestDirectory(folder);
   }
 }
 

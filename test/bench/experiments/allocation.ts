@@ -1,6 +1,7 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '../../faults/lib/until.ts';
+import { createTestDirectory } from '../../lib/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import type { ClosedRun } from '../generator.ts';
 import { MeasuredSystem, type Measurement } from '../lib/measured-system.ts';
@@ -37,7 +38,7 @@ export interface AllocationOptions {
 /** Each run's `warmUpMs` precedes the sampling, because unoptimized code allocates more. */
 export async function measureAllocations(system: SystemUnderTest, options: AllocationOptions): Promise<Allocation[]> {
   const { runs, nodes, folder, top } = options;
-  const directory = mkdtempSync(join(folder, 'allocation-'));
+  const directory = createTestDirectory('allocation', folder);
   const probe = new URL('allocation-probe.js', import.meta.url);
   probe.searchParams.set('directory', directory);
   const nodeArgs = [`--import=${probe.href}`];

@@ -1,7 +1,7 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { compareVersions, findProgram, findPrograms } from './programs.ts';
 
 const name = 'skerry-no-such-server';
@@ -9,12 +9,12 @@ const path = process.env['PATH'];
 let folder: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-bench-programs-'));
+  folder = createTestDirectory('bench-programs');
 });
 
 afterEach(() => {
   process.env['PATH'] = path;
-  rmSync(folder, { recursive: true, force: true });
+  removeTestDirectory(folder);
 });
 
 /** A program that says this version; returns its folder. */

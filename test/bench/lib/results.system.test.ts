@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import type { Circumstances } from './machine.ts';
 import { pageOf, saveResults, type Results } from './results.ts';
 
@@ -55,7 +55,7 @@ test('what was timed on a busy machine is called a hint, and what needs no time 
 });
 
 test('saves data, page and plots under the name of the result', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-bench-results-'));
+  const folder = createTestDirectory('bench-results');
   try {
     const files = saveResults(folder, results, quiet, [system]);
     expect(files).toEqual(['ramp.json', 'ramp.md', 'ramp-latency.svg'].map((name) => join(folder, name)));
@@ -65,6 +65,6 @@ test('saves data, page and plots under the name of the result', () => {
       systems: [{ id: 'etcd', version: '3.4.23' }],
     });
   } finally {
-    rmSync(folder, { recursive: true });
+    removeTestDirectory(folder);
   }
 });

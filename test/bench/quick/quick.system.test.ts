@@ -1,7 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import type { FigureId, Findings } from '../figures.ts';
 import type { QuickOptions } from './part.ts';
 import { measureParts, type Part } from './quick.ts';
@@ -15,8 +13,8 @@ function partFinding(id: FigureId, changes: Partial<Part> = {}): Part {
 }
 
 async function findingsOf(parts: readonly Part[], deadlineMs: number): Promise<Findings> {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-bench-parts-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestDirectory('bench-parts');
+  onTestFinished(() => removeTestDirectory(folder));
   const options: Partial<QuickOptions> = { folder, say: () => {} };
   let last: Findings = {};
   for await (const { findings } of measureParts(parts, options as QuickOptions, deadlineMs)) last = findings;

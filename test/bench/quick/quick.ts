@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { measureAllocations, totalKB, type Allocation } from '../experiments/allocation.ts';
 import { measureRestarts, secondsToSpeed } from '../experiments/restart.ts';
 import type { FigureId } from '../figures.ts';
@@ -49,10 +48,10 @@ export async function* measureParts(
     const startMs = performance.now();
     try {
       if (startMs + seconds * 1_000 > deadlineMs) throw new Error(`skipped for lack of time; run --part ${name}`);
-      const folder = mkdtempSync(join(options.folder, `${name}-`));
+      const folder = createTestDirectory(name, options.folder);
       const measuring = measure({ ...options, folder }, collected);
       await byDeadline(
-        measuring.finally(() => rmSync(folder, { recursive: true, force: true })),
+        measuring.finally(() => removeTestDirectory(folder)),
         deadlineMs,
       );
       options.say(`Part ${name} took ${Math.round((performance.now() - startMs) / 1_000)} s`);

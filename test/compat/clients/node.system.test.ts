@@ -1,16 +1,15 @@
-import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
-import { onBothServers } from '../lib/scenario.ts';
+import { afterAll, beforeAll } from 'vitest';
+import { compatTest, targetOf } from '../lib/scenario.ts';
+import { Skerry } from '../lib/skerry.ts';
+import { testNodeLibraries } from './node-libraries.ts';
 
-// Each library runs in its own process. Under vitest's export conditions, etcd3 rounds 64-bit lease IDs.
-for (const [library, protocol] of [
-  ['etcd3', 'etcd'],
-  ['consul', 'consul'],
-] as const) {
-  const { version } = createRequire(import.meta.url)(`${library}/package.json`) as { version: string };
-  const row = { client: `Node ${library}`, version, scenario: 'uses keys, watches and locks', needs: [] };
-  onBothServers(protocol, row, async (sandbox, { endpoints }) => {
-    const script = fileURLToPath(new URL(`${library}-scenario.mjs`, import.meta.url));
-    await sandbox.run([process.execPath, script, ...endpoints]);
-  });
-}
+let skerry: Skerry;
+
+beforeAll(async () => {
+  skerry = await Skerry.start();
+});
+afterAll(() => skerry.stop());
+
+testNodeLibraries((protocol, row, body) =>
+  compatTest(row, 'skerry', (sandbox) => body(sandbox, targetOf(skerry.endpoints(protocol)))),
+);

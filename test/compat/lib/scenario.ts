@@ -1,10 +1,8 @@
 // Declares the tests that become the rows of the table that `npm run compat` prints.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, test, type TestContext } from 'vitest';
 import { compatProgram, isInstalled } from '../../../infra/lib/compat-programs.mjs';
 import type { CompatMeta } from '../../../infra/lib/compat-table.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { outputOf, Program, type ProgramOptions } from './programs.ts';
 import { startConsul, startEtcd, type Protocol } from './servers.ts';
 import { Skerry, type SkerryOptions } from './skerry.ts';
@@ -28,12 +26,12 @@ export interface Row {
 
 /** The resources of one test. They are released when the test ends, in reverse order. */
 export class Sandbox {
-  readonly directory: string = mkdtempSync(join(tmpdir(), 'skerry-compat-'));
+  readonly directory: string = createTestDirectory('compat');
   readonly #context: TestContext;
 
   constructor(context: TestContext) {
     this.#context = context;
-    this.defer(() => rmSync(this.directory, { recursive: true, force: true }));
+    this.defer(() => removeTestDirectory(this.directory));
   }
 
   defer(release: () => void | Promise<void>): void {
@@ -78,11 +76,8 @@ export class Sandbox {
 export function compatTest(row: Row, server: CompatMeta['server'], body: (sandbox: Sandbox) => Promise<void>): void {
   const { client, scenario, needs, timeoutMs } = row;
   const programs = needs.map(compatProgram);
-  const slow = programs.find(({ isQuick }) => isQuick !== true);
-  if (slow !== undefined && expect.getState().testPath?.endsWith('.system.test.ts') === true)
-    throw new Error(
-      `CI would skip this test, because it does not install ${slow.name}; set isQuick, or use a *.compat.test.ts file`,
-    );
+  if (needs.length > 0 && expect.getState().testPath?.endsWith('.system.test.ts') === true)
+    throw new Error(`CI does not install ${needs.join(', ')}; move this test to a *.release.test.ts file`);
   const missing = programs.filter((program) => !isInstalled(program)).map(({ name }) => name);
   const version = row.version ?? programs[0]?.version ?? '';
   const suffix = { real: ' on the real server', skerry: ' on Skerry', both: '' }[server];
@@ -101,20 +96,28 @@ export interface Target {
   readonly endpoints: readonly string[];
 }
 
-/** Declares two tests with one body: against a new real server, and against a new Skerry region of three nodes. */
-export function onBothServers(
-  protocol: Protocol,
-  row: Row,
-  body: (sandbox: Sandbox, target: Target) => Promise<void>,
-): void {
-  const run = (sandbox: Sandbox, endpoints: readonly string[]): Promise<void> =>
-    body(sandbox, { endpoint: endpoints[0] ?? '', endpoints });
+type TargetTest = (sandbox: Sandbox, target: Target) => Promise<void>;
+
+export const targetOf = (endpoints: readonly string[]): Target => ({ endpoint: endpoints[0] ?? '', endpoints });
+
+/** Declares a test against a new real server. */
+export function onRealServer(protocol: Protocol, row: Row, body: TargetTest): void {
   compatTest({ ...row, needs: [...new Set([...row.needs, protocol])] }, 'real', async (sandbox) => {
     const server = await sandbox.own(protocol === 'etcd' ? startEtcd() : startConsul());
-    await run(sandbox, server.endpoints);
+    await body(sandbox, targetOf(server.endpoints));
   });
+}
+
+/** Declares a test against a new Skerry region of three nodes. */
+function onSkerry(protocol: Protocol, row: Row, body: TargetTest): void {
   compatTest(row, 'skerry', async (sandbox) => {
     const skerry = await sandbox.skerry({ protocols: [protocol] });
-    await run(sandbox, skerry.endpoints(protocol));
+    await body(sandbox, targetOf(skerry.endpoints(protocol)));
   });
+}
+
+/** Declares two tests with one body: against the real server, and against Skerry. */
+export function onBothServers(protocol: Protocol, row: Row, body: TargetTest): void {
+  onRealServer(protocol, row, body);
+  onSkerry(protocol, row, body);
 }

@@ -1,7 +1,5 @@
 // The real etcd and Consul, on loopback.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { Program, programPath } from './programs.ts';
 
@@ -19,7 +17,7 @@ export async function startEtcd({
   nodes = 1,
   flags = [],
 }: { nodes?: number; flags?: readonly string[] } = {}): Promise<RealServer> {
-  const directory = mkdtempSync(join(tmpdir(), 'skerry-etcd-'));
+  const directory = createTestDirectory('etcd');
   const endpoints = (await freePorts(nodes)).map((port) => `127.0.0.1:${port}`);
   const peerUrls = (await freePorts(nodes)).map((port) => `http://127.0.0.1:${port}`);
   const programs = endpoints.map(
@@ -47,7 +45,7 @@ export async function startConsul({
   datacenter = 'region-1',
   node = 'n0',
 }: { datacenter?: string; node?: string } = {}): Promise<RealServer> {
-  const directory = mkdtempSync(join(tmpdir(), 'skerry-consul-'));
+  const directory = createTestDirectory('consul');
   const [http, server, serf] = await freePorts(3);
   const config = `
     disable_update_check = true
@@ -73,7 +71,7 @@ async function whenReady(
 ): Promise<RealServer> {
   const stop = async (): Promise<void> => {
     await Promise.all(programs.map((program) => program.kill()));
-    rmSync(directory, { recursive: true, force: true });
+    removeTestDirectory(directory);
   };
   try {
     for (const [index, program] of programs.entries())

@@ -5,23 +5,23 @@ import { delimiter, join, relative } from 'node:path';
 import { inParallel } from '../lib/in-parallel.ts';
 import { skerryBin } from '../lib/region-node.ts';
 import type { Report } from '../lib/scenario.ts';
+import { imageTagOf } from './chart.ts';
 import { apiAddress } from './cluster/api.ts';
 import { startCertManager } from './cluster/cert-manager.ts';
 import { defineResource, startControlPlane } from './cluster/control-plane.ts';
 import { imageRepository, Kubelet } from './cluster/kubelet.ts';
 import { Network, resolvConf } from './cluster/network.ts';
 import { prioritize } from './cluster/processes.ts';
-import { rows, shortRows } from './rows/index.ts';
+import { rows } from './rows/index.ts';
 import { Trial, type Cluster, type Row } from './trial.ts';
 
 export interface BedOptions {
   readonly repository: string;
-  readonly previousRelease: string | null;
+  readonly checkouts: Cluster['checkouts'];
   readonly programs: string;
   /** Receives the logs and `report.json`. */
   readonly logs: string;
   readonly rows: readonly string[];
-  readonly isShort: boolean;
   /** The caller's network namespace, which this process must not share. */
   readonly outerNetwork: string;
 }
@@ -35,7 +35,7 @@ if (process.pid !== 1 || readlinkSync('/proc/self/ns/net') === options.outerNetw
 
 const cluster = await startCluster(options);
 prioritize(process.pid);
-const chosen = [...rows, ...shortRows].filter(({ name }) => options.rows.includes(name));
+const chosen = rows.filter(({ name }) => options.rows.includes(name));
 const reports = await inParallel({ count: chosen.length, open: concurrentRows }, (index) =>
   new Trial(cluster, chosen[index] as Row).run(),
 );
@@ -46,7 +46,7 @@ const report: Report = {
 writeFileSync(join(options.logs, 'report.json'), JSON.stringify(report));
 process.exit(0);
 
-async function startCluster({ repository, previousRelease, programs, logs, isShort }: BedOptions): Promise<Cluster> {
+async function startCluster({ repository, checkouts, programs, logs }: BedOptions): Promise<Cluster> {
   const state = join(logs, 'state');
   mkdirSync(state);
   execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', state]);
@@ -59,14 +59,10 @@ async function startCluster({ repository, previousRelease, programs, logs, isSho
   const directories = { programs, state, logs };
   const api = await startControlPlane(directories);
   // Most of a run is spent waiting for the DNS cache. CoreDNS keeps records for 30 s by default.
-  const network = await Network.start(api, isShort ? 3_000 : 30_000);
-  const images = {
-    '0.3.0': { directory: repository, command: relative(repository, skerryBin) },
-    // The 0.2 chart's appVersion, and so its default tag, is 0.1.0.
-    ...(previousRelease === null
-      ? {}
-      : { '0.1.0': { directory: previousRelease, command: 'packages/cli/bin/skerry.mjs' } }),
-  };
+  const network = await Network.start(api, 30_000);
+  const images = { [imageTagOf(repository)]: { directory: repository, command: relative(repository, skerryBin) } };
+  for (const directory of Object.values(checkouts))
+    images[imageTagOf(directory)] = { directory, command: 'packages/cli/bin/skerry.mjs' };
   const kubelet = await Kubelet.start({ ...directories, api, network, images });
   await startCertManager(api, state);
   for (const kind of ['ServiceMonitor', 'PrometheusRule'])
@@ -79,8 +75,7 @@ async function startCluster({ repository, previousRelease, programs, logs, isSho
     network,
     kubelet,
     repository,
-    previousRelease,
-    isShort,
+    checkouts,
     env: operatorEnvironment(state, programs),
     say,
   };

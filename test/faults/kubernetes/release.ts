@@ -1,4 +1,5 @@
 import type { Member } from '@skerry/protocol';
+import { chartOf } from './chart.ts';
 import { isReady, type Pod } from './cluster/pod-spec.ts';
 import { Load, type ClientOptions } from './load.ts';
 import type { Trial } from './trial.ts';
@@ -43,11 +44,10 @@ export class Release {
     );
   }
 
-  /** Installs the 0.2 chart with its default image, which must be loaded onto the machines. */
-  async installPrevious(flags = ''): Promise<void> {
-    const { kubelet, previousRelease } = this.#trial.cluster;
-    kubelet.loadImages(this.namespace);
-    await this.helm(`install ${this.name} ${previousRelease}/infra/helm/skerry --create-namespace ${flags}`);
+  /** Installs the chart of the row's earlier version with its default image, which must be loaded onto the machines. */
+  async installEarlier(flags = ''): Promise<void> {
+    this.#trial.cluster.kubelet.loadImages(this.namespace);
+    await this.helm(`install ${this.name} ${chartOf(this.#trial.earlierCheckout)} --create-namespace ${flags}`);
   }
 
   async upgrade(flags: string): Promise<void> {

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { appendFileSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Release as Version } from '../lib/builds.ts';
 import { Expectations, within } from '../lib/expect.ts';
 import { show, type Figure, type Report } from '../lib/scenario.ts';
 import { pause, until } from '../lib/until.ts';
@@ -18,10 +19,8 @@ export interface Cluster extends Directories {
   readonly network: Network;
   readonly kubelet: Kubelet;
   readonly repository: string;
-  /** A built checkout of 0.2. */
-  readonly previousRelease: string | null;
-  /** The variant for CI, which has no time limits. */
-  readonly isShort: boolean;
+  /** The built checkouts of the versions that the rows start from. */
+  readonly checkouts: Readonly<Partial<Record<Version, string>>>;
   /** For the operator's shell. */
   readonly env: NodeJS.ProcessEnv;
   readonly say: (line: string) => void;
@@ -30,6 +29,8 @@ export interface Cluster extends Directories {
 /** One operation on the chart. Rows run concurrently, each in its own namespaces. */
 export interface Row {
   readonly name: string;
+  /** The earlier version that the row installs first. */
+  readonly from?: Version;
   readonly run: (trial: Trial) => Promise<void>;
 }
 
@@ -53,6 +54,14 @@ export class Trial {
     this.#directory = join(cluster.state, 'rows', row.name);
     mkdirSync(this.#directory, { recursive: true });
     symlinkSync(join(cluster.repository, 'infra'), join(this.#directory, 'infra'));
+  }
+
+  /** The built checkout of the row's earlier version. */
+  get earlierCheckout(): string {
+    const { name, from } = this.#row;
+    const checkout = from === undefined ? undefined : this.cluster.checkouts[from];
+    if (checkout === undefined) throw new Error(`the row ${name} names no earlier version`);
+    return checkout;
   }
 
   /** Runs the row, and then checks that no acknowledged write is lost. */
@@ -134,7 +143,7 @@ export class Trial {
 
   /** Records the longest gap since the previous measurement, which must not exceed one second. */
   measure(load: Load, during: string): Promise<void> {
-    return this.#record(load, `longest gap ${during}`, this.cluster.isShort ? {} : { max: gapMsMax });
+    return this.#record(load, `longest gap ${during}`, { max: gapMsMax });
   }
 
   /** For a step that takes the quorum away on purpose. */

@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { NatsBroker } from './nats-broker.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { Region, type RegionOptions } from './region.ts';
@@ -8,7 +7,10 @@ import type { RegionNode, Status } from './region-node.ts';
 import type { LinkKind } from './scenario.ts';
 import { until } from './until.ts';
 
-export interface ClusterOptions extends Pick<RegionOptions, 'bin' | 'settings' | 'env' | 'nodeArgs' | 'onMessage'> {
+export interface ClusterOptions extends Pick<
+  RegionOptions,
+  'bin' | 'folder' | 'settings' | 'env' | 'nodeArgs' | 'onMessage'
+> {
   /** Nodes of each region; default three regions of three. */
   readonly sizes?: readonly number[];
   readonly link?: LinkKind;
@@ -35,7 +37,7 @@ export class Cluster {
   /** Starts all nodes and waits until each region answers and hears of all others. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     for (let attempt = 1; ; attempt++) {
-      const cluster = await Cluster.#plan(options);
+      const cluster = await Cluster.plan(options);
       for (const node of cluster.nodes) node.start();
       try {
         await cluster.joined();
@@ -45,14 +47,15 @@ export class Cluster {
         // Somebody else was given the same port between the look at it and its use.
         const isPortTaken = cluster.nodes.some((node) => node.crash !== null && node.log.includes('EADDRINUSE'));
         if (!isPortTaken || attempt === startAttemptsMax) throw error;
-        cluster.remove();
+        if (options.folder === undefined) cluster.remove();
       }
     }
   }
 
-  static async #plan(options: ClusterOptions): Promise<Cluster> {
+  /** Plans the nodes and writes their settings; none is started. */
+  static async plan(options: ClusterOptions): Promise<Cluster> {
     const { sizes = [3, 3, 3], link = 'direct', settings = {}, ofRegion, ...rest } = options;
-    const folder = mkdtempSync(join(tmpdir(), 'skerry-faults-'));
+    const folder = options.folder ?? createTestDirectory('faults');
     const broker = link === 'nats' ? await NatsBroker.start(folder) : null;
     const names = sizes.map((_, index) => `region-${index + 1}`);
     const ports = options.ports ?? (await Promise.all(sizes.map((size) => freePorts(3 * size))));
@@ -153,7 +156,7 @@ export class Cluster {
   }
 
   remove(): void {
-    rmSync(this.folder, { recursive: true, force: true });
+    removeTestDirectory(this.folder);
   }
 
   #statuses(): Promise<(Status | null)[]> {

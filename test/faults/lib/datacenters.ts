@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectWith, type Client } from '@skerry/client';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { withCluster, type Cluster } from './cluster.ts';
 import { NatsBroker } from './nats-broker.ts';
@@ -48,7 +48,7 @@ export class Datacenters {
     const broker = this.#brokers.get(name);
     await Promise.all([broker?.stop(), ...nodes.map((node) => node.kill())]);
     broker?.wipe();
-    for (const { dataFolder } of nodes) rmSync(dataFolder, { recursive: true });
+    for (const { dataFolder } of nodes) removeTestDirectory(dataFolder);
   }
 
   /** Waits until every region counts all regions as voters. */
@@ -76,7 +76,7 @@ export async function withDatacenters(
   const gateways = new Map((await freePorts(sizes.length)).map((port, index) => [`region-${index + 1}`, port]));
   const reachable = [...gateways].map(([name, port], index) => [name, [port, ...(ports[index] ?? [])]] as const);
   const network = await WideArea.between(new Map(reachable), roundTripMs);
-  const directory = mkdtempSync(join(tmpdir(), 'skerry-brokers-'));
+  const directory = createTestDirectory('brokers');
   const brokers = new Map<string, NatsBroker>();
   const ofRegion = (name: string): { env: () => Record<string, string>; settings: Record<string, unknown> } => ({
     env: () => network.envOf(name),
@@ -96,7 +96,7 @@ export async function withDatacenters(
     });
   } finally {
     await Promise.all([network.close(), ...[...brokers.values()].map((broker) => broker.stop())]);
-    rmSync(directory, { recursive: true });
+    removeTestDirectory(directory);
   }
 }
 

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, renameSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 const mounted = new Set<string>();
 process.on('exit', () => {
@@ -51,7 +51,14 @@ export class PowerDisk extends Disk {
     return made && disk.tryMount(['-o', 'loop', image]) ? disk : null;
   }
 
+  /**
+   * Mounts a copy of the image. A mount namespace that another test has created keeps the dead file system alive, and
+   * mounting the same file again would return that one.
+   */
   mount(): void {
+    const copy = `${this.#image}.copy`;
+    execFileSync('cp', ['--sparse=always', this.#image, copy]);
+    renameSync(copy, this.#image);
     if (!this.tryMount(['-o', 'loop', this.#image])) throw new Error(`cannot mount ${this.#image}`);
   }
 
@@ -109,13 +116,13 @@ export function disksFor<D extends PowerDisk | SmallDisk>(
   readonly disks: readonly D[];
   readonly env: (node: string) => Record<string, string>;
 } | null {
-  const home = mkdtempSync(join(tmpdir(), 'skerry-faults-'));
+  const home = createTestDirectory('faults');
   const disks: D[] = [];
   for (let index = 1; index <= count; index++) {
     const disk = create(join(home, `disk-n${index}`));
     if (disk === null) {
       for (const made of disks) made.unmount();
-      rmSync(home, { recursive: true, force: true });
+      removeTestDirectory(home);
       return null;
     }
     disks.push(disk);

@@ -24,7 +24,7 @@ export interface Scene {
   readonly region: Region;
   readonly callers: Callers;
   readonly trial: number;
-  /** The variant for `npm run test:system`. */
+  /** The variant for the test tiers. */
   readonly short: boolean;
   readonly say: (line: string) => void;
   /** Something happened that need not have: counted, and wanted at least once in a full run. */
@@ -58,7 +58,7 @@ interface Pace {
 }
 
 const fullPace: Pace = { warmUpMs: 300, lastsMsMax: Number.POSITIVE_INFINITY, afterMs: 400 };
-/** For `npm run test:system`, where other tests may run beside it: no trial is void. */
+/** For the test tiers, where other tests may run beside it: no trial is void. */
 const shortPace: Pace = { warmUpMs: 50, lastsMsMax: 1_500, afterMs: 50 };
 
 /** A scenario that hurts one region in the ways of `run`, one after the other, round and round. */

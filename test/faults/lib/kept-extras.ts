@@ -32,8 +32,8 @@ export async function leaseProblems(region: Region): Promise<string[]> {
 }
 
 /** Bypasses the client library, which would renew the lease and revoke it on close. */
-async function askOnce(region: Region, operation: Operation): Promise<void> {
-  const { caller, welcome } = await RawCaller.connect(region.nodes[0]?.clientUrl ?? '');
+export async function askOnce(region: Region, operation: Operation, accessToken?: string): Promise<void> {
+  const { caller, welcome } = await RawCaller.connect(region.nodes[0]?.clientUrl ?? '', accessToken);
   const id = { client: clientId(newClientId(welcome)), sequence: 1, answeredBelow: 1, retry: false };
   await caller.ask({ operation, id });
   caller.close();

@@ -1,9 +1,10 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { until } from './until.ts';
 
@@ -77,7 +78,7 @@ export class NatsBroker {
 
   /** All streams and consumers are gone. It must be stopped. */
   wipe(): void {
-    rmSync(this.#store, { recursive: true, force: true });
+    removeTestDirectory(this.#store);
   }
 
   get #store(): string {

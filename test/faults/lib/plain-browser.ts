@@ -1,10 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { chromiumArgs } from '../../lib/chromium.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 interface Message {
   readonly id?: number;
@@ -26,7 +25,7 @@ interface ProcessList {
  * own process keeps all of it, which nearly doubles its memory.
  */
 export class PlainBrowser {
-  readonly #profile: string = mkdtempSync(join(tmpdir(), 'skerry-chromium-'));
+  readonly #profile: string = createTestDirectory('chromium');
   readonly #process: ChildProcess;
   readonly #orders: Writable;
   readonly #open = new Map<number, (message: Message) => void>();
@@ -99,7 +98,7 @@ export class PlainBrowser {
       await this.#ask('Browser.close').catch(() => this.#process.kill('SIGKILL'));
       await ended;
     }
-    rmSync(this.#profile, { recursive: true, force: true, maxRetries: 5 });
+    removeTestDirectory(this.#profile);
   }
 
   async #processes(): Promise<ProcessList['processInfo']> {

@@ -21,8 +21,9 @@ export class RawCaller {
   /** Rejects when the connection ends. */
   readonly #ended: Promise<never>;
 
-  private constructor(url: string) {
-    this.#socket = new WebSocket(url, { perMessageDeflate: false });
+  private constructor(url: string, accessToken: string | undefined) {
+    const headers = accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` };
+    this.#socket = new WebSocket(url, { perMessageDeflate: false, headers });
     this.#ended = new Promise((_, reject) => (this.#lost = reject));
     this.#ended.catch(() => {});
     this.#socket.on('error', (error) => this.#lost(error));
@@ -30,8 +31,11 @@ export class RawCaller {
     this.#socket.on('message', (data) => this.#receive(data as Buffer));
   }
 
-  static async connect(url: string): Promise<{ readonly caller: RawCaller; readonly welcome: WelcomeMessage }> {
-    const caller = new RawCaller(url);
+  static async connect(
+    url: string,
+    accessToken?: string,
+  ): Promise<{ readonly caller: RawCaller; readonly welcome: WelcomeMessage }> {
+    const caller = new RawCaller(url, accessToken);
     const welcomed = new Promise<WelcomeMessage>((resolve) => (caller.#welcome = resolve));
     await Promise.race([once(caller.#socket, 'open'), caller.#ended]);
     caller.#socket.send(encodeFrame([{ kind: 'hello', protocolVersion, cluster: null }]));

@@ -19,6 +19,8 @@ export interface RegionNodeOptions {
   readonly configFile: string;
   readonly dataFolder: string;
   readonly logFile: string;
+  /** Sent with every request to the admin port. */
+  readonly accessToken?: string;
   /** The `skerry` command of another build. Default: of this one. */
   readonly bin?: string;
   readonly env: Readonly<Record<string, string>>;
@@ -243,12 +245,16 @@ export class RegionNode {
   }
 
   async #ask(path: string, { body, timeoutMs = 1_000 }: { body?: object; timeoutMs?: number }): Promise<unknown> {
+    const { accessToken } = this.#options;
+    const headers = {
+      ...(accessToken !== undefined && { authorization: `Bearer ${accessToken}` }),
+      ...(body !== undefined && { 'content-type': 'application/json' }),
+    };
     try {
       const response = await fetch(`${this.adminUrl}${path}`, {
         signal: AbortSignal.timeout(timeoutMs),
-        ...(body === undefined
-          ? {}
-          : { method: 'POST', body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }),
+        headers,
+        ...(body !== undefined && { method: 'POST', body: JSON.stringify(body) }),
       });
       const json: unknown = await response.json();
       return response.ok ? json : null;

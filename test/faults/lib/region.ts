@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { RegionNode, type Status } from './region-node.ts';
 import { until } from './until.ts';
@@ -71,7 +71,7 @@ export class Region {
     nodeArgs = [],
     onMessage,
   }: RegionOptions = {}): Promise<Region> {
-    const home = folder ?? mkdtempSync(join(tmpdir(), 'skerry-faults-'));
+    const home = folder ?? createTestDirectory('faults');
     mkdirSync(home, { recursive: true });
     const names = Array.from({ length: count + spares }, (_, index) =>
       regionName === 'faults' ? `n${index + 1}` : `${regionName}-${index + 1}`,
@@ -119,6 +119,7 @@ export class Region {
         env: env?.(name) ?? {},
         runner: runner?.(name) ?? [],
         nodeArgs,
+        ...(typeof settings['bootstrapToken'] === 'string' && { accessToken: settings['bootstrapToken'] }),
         ...(bin === undefined ? {} : { bin }),
         ...(onMessage === undefined ? {} : { onMessage: (message) => onMessage(name, message) }),
       });
@@ -271,7 +272,7 @@ export class Region {
   }
 
   remove(): void {
-    rmSync(this.folder, { recursive: true, force: true });
+    removeTestDirectory(this.folder);
   }
 }
 

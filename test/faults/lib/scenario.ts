@@ -16,7 +16,7 @@ export interface ScenarioContext {
   readonly seed?: number;
   /** Of a check that hurts in several ways: only those whose names have this text in them. */
   readonly only?: string;
-  /** The variant for `npm run test:system`: fewer keys, shorter faults. */
+  /** The variant for the test tiers: fewer keys, shorter faults. */
   readonly short?: boolean;
   /** Progress, for people. */
   readonly say: (line: string) => void;
@@ -51,7 +51,7 @@ export function joined(reports: readonly Report[]): Report {
   );
 }
 
-/** Figures above their limit. They fail a check, but not the short variants of it in `npm run test:system`, where others may run beside it. */
+/** Figures above their limit. They fail a check, but not the short variants of it in the test tiers, where others may run beside it. */
 export function tooSlow({ figures }: Report): string[] {
   return figures
     .filter(({ value, max }) => max !== undefined && !(value <= max))

@@ -21,8 +21,15 @@ const findingsMax = 3;
 /** Cases under one clock: to bound each by itself costs more than to run it. */
 const batchSize = 100;
 
+export interface FuzzOptions {
+  readonly seed: number;
+  readonly goesOn: (cases: number) => boolean;
+  /** A batch that takes longer counts as an endless loop. */
+  readonly batchMsMax?: number;
+}
+
 /** Cases of `target` from `seed` on, as long as `goesOn` says. */
-export function fuzz(target: Target, seed: number, goesOn: (cases: number) => boolean): Fuzzed {
+export function fuzz(target: Target, { seed, goesOn, batchMsMax = 5_000 }: FuzzOptions): Fuzzed {
   let cases = 0;
   let refused = 0;
   const findings: Finding[] = [];
@@ -39,7 +46,7 @@ export function fuzz(target: Target, seed: number, goesOn: (cases: number) => bo
     }
   };
   while (findings.length < findingsMax && goesOn(cases)) {
-    const problem = bounded(batch);
+    const problem = bounded(batch, batchMsMax);
     if (problem !== null) found(problem);
   }
   return { cases, refused, findings };

@@ -1,6 +1,5 @@
 import { Script } from 'node:vm';
 
-const timeMsMax = 5_000;
 /** Far above what an input of a few kilobytes needs, far below what a claimed length of gigabytes would take. */
 const memoryBytesMax = 48 * 1_024 * 1_024;
 
@@ -14,7 +13,7 @@ Object.assign(globalThis, { fuzzSlot: slot });
 const script = new Script('globalThis.fuzzSlot.run()');
 
 /** Runs `run` and ends it, too, when it never would by itself; null: it ended. */
-export function bounded(run: () => void): string | null {
+export function bounded(run: () => void, timeMsMax: number): string | null {
   slot.run = run;
   try {
     script.runInThisContext({ timeout: timeMsMax });

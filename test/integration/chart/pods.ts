@@ -1,11 +1,11 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { skerryBin } from '../../faults/lib/region-node.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { render } from './chart.ts';
 
@@ -26,7 +26,7 @@ const scalePath = '/apis/apps/v1/namespaces/shop/statefulsets/north/scale';
 export class Pods {
   /** Null: the pod is not allowed to ask. */
   replicas: number | null = 3;
-  readonly #home: string = mkdtempSync(join(tmpdir(), 'skerry-pods-'));
+  readonly #home: string = createTestDirectory('pods');
   readonly #container: Container;
   readonly #ports: readonly number[];
   readonly #api: Server;
@@ -134,7 +134,7 @@ export class Pods {
   async remove(): Promise<void> {
     await Promise.all([...this.#running.keys()].map((ordinal) => this.end(ordinal, 'SIGKILL')));
     this.#api.close();
-    rmSync(this.#home, { recursive: true, force: true });
+    removeTestDirectory(this.#home);
   }
 
   #port(ordinal: number, port: number): number {

@@ -5,6 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { connect, type Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readBackup } from '../../../packages/cli/src/backup/read.ts';
+import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from './dev-process.ts';
 
 let dev: DevProcess;
@@ -12,7 +13,7 @@ let db: Client;
 let file: string;
 
 beforeAll(async () => {
-  dev = new DevProcess(25_800, ['--regions', '1', '--nodes', '1']);
+  dev = new DevProcess(await freeBasePort(), ['--regions', '1', '--nodes', '1']);
   await dev.ready();
   db = await connect({ endpoints: [dev.nodes()[0]?.client ?? ''] });
   await Promise.all([

@@ -1,9 +1,10 @@
 import { closeSync, fstatSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess, entry, isAlive } from './dev-process.ts';
 
-const basePort = 21_000;
+const basePort = await freeBasePort();
 const running: DevProcess[] = [];
 
 async function startCluster(): Promise<DevProcess> {

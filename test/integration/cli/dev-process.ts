@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 /** The command line, bundled as people install it. */
 export const entry: string = fileURLToPath(new URL('../../../dist/skerry/skerry.cjs', import.meta.url));
@@ -16,7 +16,7 @@ export interface CommandResult {
 
 /** A dev cluster as a process, one region of three unless told otherwise, and commands run against it as processes. */
 export class DevProcess {
-  readonly folder: string = mkdtempSync(join(tmpdir(), 'skerry-dev-'));
+  readonly folder: string = createTestDirectory('dev');
   readonly process: ChildProcess;
   readonly ended: Promise<number | null>;
   /** Beside the environment of this process, for {@link skerry}. */
@@ -88,7 +88,7 @@ export class DevProcess {
   async stop(): Promise<void> {
     if (this.process.exitCode === null && this.process.signalCode === null) this.process.kill('SIGTERM');
     await this.ended;
-    rmSync(this.folder, { recursive: true, force: true });
+    removeTestDirectory(this.folder);
   }
 }
 

@@ -4,12 +4,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess, entry } from './dev-process.ts';
 
 let dev: DevProcess;
 
 beforeAll(async () => {
-  dev = new DevProcess(25_700, ['--regions', '1', '--nodes', '1']);
+  dev = new DevProcess(await freeBasePort(), ['--regions', '1', '--nodes', '1']);
   await dev.ready();
 });
 

@@ -3,12 +3,13 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess, entry } from './dev-process.ts';
 
 let dev: DevProcess;
 
 beforeAll(async () => {
-  dev = new DevProcess(25_300, ['--regions', '1', '--nodes', '1']);
+  dev = new DevProcess(await freeBasePort(), ['--regions', '1', '--nodes', '1']);
   await dev.ready();
 });
 

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from './dev-process.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -10,7 +11,7 @@ const read = (path: string): string => readFileSync(root + path, 'utf8');
 let dev: DevProcess;
 
 beforeAll(async () => {
-  dev = new DevProcess(25_900, ['--regions', '2', '--nodes', '1']);
+  dev = new DevProcess(await freeBasePort(), ['--regions', '2', '--nodes', '1']);
   await dev.ready();
 });
 

@@ -1,11 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../packages/server/src/testing/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { entry } from './dev-process.ts';
 
@@ -17,13 +17,13 @@ let client: string;
 let admin: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-process-'));
+  folder = createTestDirectory('process');
 });
 
 afterEach(async () => {
   node.kill('SIGKILL');
   await exit;
-  rmSync(folder, { recursive: true });
+  removeTestDirectory(folder);
 });
 
 /** Starts a node in a process group of its own. */

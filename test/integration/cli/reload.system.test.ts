@@ -1,17 +1,17 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../packages/server/src/testing/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { entry } from './dev-process.ts';
 
 let folder: string;
 let node: ChildProcess | null = null;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-reload-'));
+  folder = createTestDirectory('reload');
 });
 
 afterEach(async () => {
@@ -20,7 +20,7 @@ afterEach(async () => {
     node.kill('SIGKILL');
     await exit;
   }
-  rmSync(folder, { recursive: true });
+  removeTestDirectory(folder);
 });
 
 test('a node takes up its settings on SIGHUP, and goes on with those from before where the file is broken', async () => {

@@ -1,13 +1,14 @@
 import { connect, type Client } from '@skerry/client';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from '../cli/dev-process.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { inspect, openPage, takeScreenshot } from './browser.ts';
 import { fill, nasty } from './keys.ts';
 
-const basePort = 25_000;
+const basePort = await freeBasePort();
 const clientUrl = (region: number, node: number): string => `ws://127.0.0.1:${basePort + 100 * region + 10 * node}`;
 const address = `http://127.0.0.1:${basePort + 112}/`;
 

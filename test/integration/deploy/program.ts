@@ -1,9 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { entry } from '../cli/dev-process.ts';
 
 export const skerry: readonly string[] = [process.execPath, entry];
@@ -40,8 +39,8 @@ export class Program {
 }
 
 export function temporaryDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'skerry-deploy-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = createTestDirectory('deploy');
+  onTestFinished(() => removeTestDirectory(directory));
   return directory;
 }
 

@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { loadConfig } from '../../../packages/server/src/index.ts';
 import { startServer, type RunningServer, type ServerParts } from '../../../packages/server/src/server.ts';
@@ -7,6 +5,7 @@ import { silentLog } from '../../../packages/server/src/testing/logs.ts';
 import { TestClient } from '../../../packages/server/src/testing/test-client.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
 import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 /** Counters of the node, all by `code`. */
 export type ErrorMetric =
@@ -40,7 +39,7 @@ export class ErrorNode {
   }
 
   static async start({ config = {}, alone = false, reserveBytes }: NodeOptions = {}): Promise<ErrorNode> {
-    const folder = mkdtempSync(join(tmpdir(), 'skerry-errors-'));
+    const folder = createTestDirectory('errors');
     const dataFolder = join(folder, 'node');
     const fatals: unknown[] = [];
     const parts: ServerParts =
@@ -122,7 +121,7 @@ export class ErrorNode {
   async stop(): Promise<void> {
     for (const client of this.#clients) client.socket.terminate();
     await this.server.kill();
-    rmSync(this.#folder, { recursive: true, force: true });
+    removeTestDirectory(this.#folder);
   }
 }
 

@@ -1,10 +1,9 @@
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { ErrorNode } from '../errors/node.ts';
 
 const run = promisify(execFile);
@@ -16,11 +15,11 @@ describe('an HTTP client writes, reads, swaps and deletes in its own manner', ()
   let folder: string;
   beforeAll(async () => {
     node = await ErrorNode.start();
-    folder = mkdtempSync(join(tmpdir(), 'skerry-http-'));
+    folder = createTestDirectory('http');
   });
   afterAll(async () => {
     await node.stop();
-    rmSync(folder, { recursive: true, force: true });
+    removeTestDirectory(folder);
   });
 
   test('fetch', async () => {

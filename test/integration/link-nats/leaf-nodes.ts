@@ -1,10 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { onTestFinished } from 'vitest';
 import { filesOf } from '../../../packages/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/cli/src/certs/folder.ts';
 import type { NatsTls } from '../../../packages/link-nats/src/server-address.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { NatsServer } from './nats-server.ts';
 
@@ -16,8 +15,8 @@ interface LeafNodes {
 
 /** Starts the sample hub for the first region, and a sample leaf for each other region. */
 export async function startLeafNodes([first = '', ...others]: readonly string[]): Promise<LeafNodes> {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-leaf-nodes-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestDirectory('leaf-nodes');
+  onTestFinished(() => removeTestDirectory(folder));
   const nodes = [{ cluster: 'test', region: 'nats', node: 'server', hosts: ['127.0.0.1'] }];
   await makeCertificates({ folder, nodes, clients: ['node'], days: 30 });
   const { ca, cert, key } = filesOf(folder, 'server');

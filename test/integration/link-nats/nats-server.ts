@@ -1,9 +1,9 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect as dial } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 
 /** `SKERRY_NATS_SERVER` names another build than the one on the path (Debian puts it into /usr/sbin). */
@@ -41,7 +41,7 @@ export class NatsServer {
   private constructor(options: NatsServerOptions, port: number) {
     this.#options = options;
     this.port = port;
-    this.folder = mkdtempSync(join(tmpdir(), 'skerry-nats-'));
+    this.folder = createTestDirectory('nats');
   }
 
   static async start(options: NatsServerOptions): Promise<NatsServer> {
@@ -125,7 +125,7 @@ export class NatsServer {
 
   /** Everything that JetStream stored is gone. */
   wipe(): void {
-    rmSync(join(this.folder, 'store'), { recursive: true, force: true });
+    removeTestDirectory(join(this.folder, 'store'));
   }
 
   /** What a crash would leave of the store at this moment, without what is not on its way to the disk yet. */
@@ -143,7 +143,7 @@ export class NatsServer {
     try {
       await this.kill();
     } finally {
-      rmSync(this.folder, { recursive: true, force: true });
+      removeTestDirectory(this.folder);
     }
   }
 }

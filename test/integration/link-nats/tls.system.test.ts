@@ -1,10 +1,10 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { filesOf } from '../../../packages/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/cli/src/certs/folder.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { hasHandshakeFirst, hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, twoRegions, until } from './party.ts';
@@ -13,14 +13,14 @@ import { closeParties, Party, twoRegions, until } from './party.ts';
 let folder = '';
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-nats-tls-'));
+  folder = createTestDirectory('nats-tls');
   const node = (name: string, ...hosts: string[]) => ({ cluster: 'test', region: 'north', node: name, hosts });
   const nodes = [node('here', '127.0.0.1'), node('named', 'localhost'), node('elsewhere', 'nats.example')];
   for (const name of ['ours', 'foreign'])
     await makeCertificates({ folder: join(folder, name), nodes, clients: ['a'], days: 30 });
 });
 
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => removeTestDirectory(folder));
 
 afterEach(async () => {
   await closeParties();

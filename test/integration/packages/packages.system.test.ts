@@ -2,27 +2,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
+import { freeBasePort } from '../../lib/ports.ts';
 import { openPage } from '../console/browser.ts';
+import { printed, program } from './first-program.ts';
 import { Project, repository, tsc, vite } from './project.ts';
 
-const basePort = 27_000;
+const basePort = await freeBasePort();
 const endpoint = `ws://127.0.0.1:${basePort + 110}`;
 const vitePort = basePort + 5;
-
-/** What a user begins with; `from` is the package of the client. */
-const program = (from: string): string => `import { connect } from '${from}';
-
-const db = await connect({ endpoints: ['${endpoint}'] });
-await db.set('mode', 'fast');
-const { value } = await db.get('mode');
-const { valid } = await db.swap('mode', 'slow', 'fast');
-const note = await db.document('note').change((draft) => {
-  draft.title = 'Shopping';
-});
-for await (const entry of db.entries('mo')) console.log(value, valid, entry.key, entry.value, note.value.title);
-await db.close();
-`;
-const printed = 'fast true mode slow Shopping\n';
 
 const typed = `import { connect, SkerryError, type Client, type Response } from '@skerry/client';
 import { bindConfig, type Config } from '@skerry/config';
@@ -77,12 +64,12 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
   });
 
   test('a few lines with the client run', async () => {
-    project.write('program.js', program('@skerry/client'));
+    project.write('program.js', program('@skerry/client', endpoint));
     expect(await project.run(process.execPath, 'program.js')).toBe(printed);
   });
 
   test('so do they with the client inside the package skerry', async () => {
-    project.write('inside.js', program('skerry/client'));
+    project.write('inside.js', program('skerry/client', endpoint));
     expect(await project.run(process.execPath, 'inside.js')).toBe(printed);
   });
 
@@ -112,7 +99,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
       );
       project.write(
         'page.js',
-        `${program('@skerry/client').replace('console.log(', 'show(')}
+        `${program('@skerry/client', endpoint).replace('console.log(', 'show(')}
 function show(...words) { document.querySelector('p').textContent = words.join(' '); }`,
       );
       const server = project.start(process.execPath, vite, '--port', String(vitePort), '--strictPort');
@@ -138,20 +125,7 @@ function show(...words) { document.querySelector('p').textContent = words.join('
       // Documents need it, and pnpm lends nobody what another package has.
       const packages = [...tarballsIn(tarballs), '@automerge/automerge'];
       await other.run('npx', '--yes', packageManager, 'add', '--prefer-offline', ...packages);
-      other.write('program.js', program('@skerry/client'));
-      expect(await other.run(process.execPath, 'program.js')).toBe(printed);
-      expect(await other.run(other.bin('skerry'), 'kv', 'get', 'mode', '--endpoint', endpoint)).toBe('slow\n');
-    } finally {
-      await other.remove();
-    }
-  });
-
-  // This installs and builds the whole workspace, which takes two minutes on two cores.
-  test('a git URL of the repository has all of it in one package', { timeout: 480_000 }, async () => {
-    const other = new Project();
-    try {
-      await other.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', `git+file://${repository}`);
-      other.write('program.js', program('skerry/client'));
+      other.write('program.js', program('@skerry/client', endpoint));
       expect(await other.run(process.execPath, 'program.js')).toBe(printed);
       expect(await other.run(other.bin('skerry'), 'kv', 'get', 'mode', '--endpoint', endpoint)).toBe('slow\n');
     } finally {

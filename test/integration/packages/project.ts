@@ -1,16 +1,16 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 export const repository: string = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Somebody else's project: an empty folder outside the repository. */
 export class Project {
-  readonly folder: string = mkdtempSync(join(tmpdir(), 'skerry-project-'));
+  readonly folder: string = createTestDirectory('project');
   readonly #running = new Set<ChildProcess>();
 
   constructor() {
@@ -40,6 +40,7 @@ export class Project {
   start(program: string, ...args: readonly string[]): ChildProcess {
     // Of the npm that runs these tests nothing is passed on, nor which cluster its user has.
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(npm_|SKERRY_|VITE)/.test(name)));
+    if (/^np[mx]$/.test(program)) env['NODE_EXTRA_CA_CERTS'] ??= process.env['SKERRY_TEST_EXTRA_CA_CERTS'];
     const child = spawn(program, args, { cwd: this.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#running.add(child);
     child.once('exit', () => this.#running.delete(child));
@@ -58,7 +59,7 @@ export class Project {
         return once(child, 'exit');
       }),
     );
-    rmSync(this.folder, { recursive: true, force: true });
+    removeTestDirectory(this.folder);
   }
 }
 

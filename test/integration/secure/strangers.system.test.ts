@@ -13,13 +13,14 @@ import {
 import { peerProtocolVersion } from '../../../packages/server/src/peers/handshake.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
 import { dialNode, LiveCertificates, request, type CallerTls } from '../../../packages/sockets/src/index.ts';
+import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess, type CommandResult } from '../cli/dev-process.ts';
 
 /**
  * Three regions of one node each, as processes, with certificates for nodes and callers and with access rules: whoever may, runs
  * the tutorial there; whoever may not gets nowhere, whatever way it comes.
  */
-const basePort = 24_600;
+const basePort = await freeBasePort();
 const operator = 'the-token-to-begin-with';
 const client = (region: number): string => `wss://127.0.0.1:${basePort + 100 * region + 10}`;
 const http = client(1).replace('wss', 'https');

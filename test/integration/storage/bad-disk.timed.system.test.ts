@@ -1,21 +1,22 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { expectTimeBelow } from '../../lib/timing.ts';
 import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
 import { HangingDisks } from '../../faults/lib/hanging-disk.ts';
-import { buildStorage, Child, childPath, hasCommand, remove, temporaryFolder } from './processes.ts';
+import { buildStorage, Child, childPath, hasCommand } from './processes.ts';
 
 const events = { onFull: () => {}, onCorrupt: () => {} };
 let folder = '';
 beforeAll(buildStorage);
 beforeEach(async () => {
-  folder = temporaryFolder();
+  folder = createTestDirectory('storage');
   const storage = await openStorage({ folder: join(folder, 'node'), events });
   await storage.submit([{ key: 'kept', value: new Uint8Array([1]) }]);
   await storage.close();
 });
-afterEach(() => remove(folder));
+afterEach(() => removeTestDirectory(folder));
 
 describe.skipIf(!hasCommand('fiu-run'))('a sync that fails with EIO (skipped without fiu-run)', () => {
   it('rejects this and every later submit, shows nothing of them, and lets no rejection escape', async () => {

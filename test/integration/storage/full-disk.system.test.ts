@@ -5,7 +5,8 @@ import { StorageFailedError, type StorageWrite } from '../../../packages/replica
 import { openStorage, type FolderStorage, type OpenStorageOptions } from '../../../packages/storage-lmdb/src/index.ts';
 import { FolderDisk } from '../../../packages/storage-lmdb/src/journal/disk.ts';
 import { openTree } from '../../../packages/storage-lmdb/src/testing/trees.ts';
-import { buildStorage, Child, childPath, journalFileBytes, mountTmpfs, remove } from './processes.ts';
+import { removeTestDirectory } from '../../lib/directories.mjs';
+import { buildStorage, Child, childPath, journalFileBytes, mountTmpfs } from './processes.ts';
 
 const kibibyte = 1_024;
 const disk = mountTmpfs(12 * 1_024 * kibibyte);
@@ -69,7 +70,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
   afterEach(async () => {
     vi.restoreAllMocks();
     await storage.close();
-    rmSync(folder, { recursive: true });
+    removeTestDirectory(folder);
     rmSync(ballast, { force: true });
   });
   it('stalls in order, keeps reading, shows no part of a batch, and goes on by itself when there is space', async () => {
@@ -189,7 +190,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     storage = await open();
     const child = new Child(process.execPath, [childPath, 'full', join(disk?.folder ?? '', 'other')]);
     await child.end();
-    for (const name of ['other', 'other.ballast']) remove(join(disk?.folder ?? '', name));
+    for (const name of ['other', 'other.ballast']) removeTestDirectory(join(disk?.folder ?? '', name));
     expect([child.lines, child.process.exitCode]).toEqual([['no space', 'closed'], 0]);
   });
 });

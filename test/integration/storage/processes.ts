@@ -1,9 +1,9 @@
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdtempSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createInterface } from 'node:readline';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 export const childPath: string = fileURLToPath(new URL('./child.mjs', import.meta.url));
@@ -18,30 +18,22 @@ export function buildStorage(): void {
     throw new Error('packages/storage-lmdb is not built');
 }
 
-export function temporaryFolder(): string {
-  return mkdtempSync(join(tmpdir(), 'skerry-storage-'));
-}
-
-export function remove(folder: string): void {
-  rmSync(folder, { recursive: true, force: true });
-}
-
 export function hasCommand(name: string): boolean {
   return spawnSync('which', [name]).status === 0;
 }
 
 /** Mounts a tmpfs of its own on a new folder; null where this user may not. */
 export function mountTmpfs(bytes: number): { readonly folder: string; unmount(): void } | null {
-  const folder = temporaryFolder();
+  const folder = createTestDirectory('storage');
   if (spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${bytes}`, 'tmpfs', folder]).status !== 0) {
-    remove(folder);
+    removeTestDirectory(folder);
     return null;
   }
   return {
     folder,
     unmount: () => {
       execFileSync('umount', [folder]);
-      remove(folder);
+      removeTestDirectory(folder);
     },
   };
 }
@@ -88,6 +80,7 @@ export class Child {
 /** An ext4 file system in a file, whose power can be cut: what was not synced by then is gone. */
 export class Ext4Disk {
   readonly folder: string;
+  readonly #home: string = createTestDirectory('storage');
   readonly #image: string;
   #mounted = false;
 
@@ -105,8 +98,9 @@ export class Ext4Disk {
   }
 
   private constructor() {
-    this.folder = temporaryFolder();
-    this.#image = `${this.folder}.img`;
+    this.folder = join(this.#home, 'mount');
+    this.#image = join(this.#home, 'image');
+    mkdirSync(this.folder);
   }
 
   mount(): void {
@@ -136,8 +130,7 @@ export class Ext4Disk {
 
   remove(): void {
     if (this.#mounted) this.unmount();
-    remove(this.folder);
-    remove(this.#image);
+    removeTestDirectory(this.#home);
   }
 
   #tryMount(): boolean {

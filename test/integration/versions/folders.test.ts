@@ -1,26 +1,22 @@
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { leaseProblems } from '../../faults/lib/kept-extras.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
-import { Region, type RegionOptions } from '../../faults/lib/region.ts';
-import { fixturePath, settings, unpack } from './folders.ts';
-import { accessRegion, contentsOf, readJson, runCli, type Contents, type Tokens } from './releases.ts';
+import type { Region, RegionOptions } from '../../faults/lib/region.ts';
+import { fixturePath, readJson, runCli, settings, unpack } from './folders.ts';
+import { startRegion } from './regions.ts';
+import { accessRegion, contentsOf, type Contents, type Tokens } from './releases.ts';
 
-async function open(fixture: string, options: RegionOptions): Promise<Region> {
-  const region = await Region.start({ ...options, folder: unpack(fixture) });
-  onTestFinished(async () => {
-    await region.stop();
-    region.remove();
-  });
-  return region;
-}
+const open = (fixture: string, options: RegionOptions): Promise<Region> =>
+  startRegion({ ...options, folder: unpack(fixture) });
 
 /** Compatibility: the stored data of every release keeps working. `formats.system.test.ts` explains how to add a release. */
 describe('stored data', { timeout: 120_000 }, () => {
   test.each([
     ['0.1', 2],
     ['0.2', 4],
+    ['0.3', 4],
   ])('of version %s opens with all its content on every node, and takes new writes', async (release, partitions) => {
     const fixture = `release-${release}`;
     const kept = readJson<Kept>(fixture, 'kept.json');
@@ -41,29 +37,34 @@ describe('stored data', { timeout: 120_000 }, () => {
     region.requireNoCrash();
   });
 
-  test('of version 0.2 keeps its roles and tokens in force, and a backup of 0.2 restores every value', async () => {
-    const fixture = 'release-0.2-access';
-    const tokens = readJson<Tokens>(fixture, 'tokens.json');
-    const region = await open(fixture, accessRegion);
-    const asAdmin = (...args: string[]): Promise<string> =>
-      runCli(skerryBin, region, [...args, '--access-token', tokens.admin, '--output', 'json']);
-    const connect = (accessToken: string) => region.client(region.nodes, { accessToken });
-    expect(JSON.parse(await asAdmin('access', 'ls'))).toMatchObject(readJson<object>(fixture, 'access.json'));
+  test.each(['0.2', '0.3'])(
+    'of version %s keeps its roles and tokens in force, and its backup restores every value',
+    async (release) => {
+      const fixture = `release-${release}-access`;
+      const tokens = readJson<Tokens>(fixture, 'tokens.json');
+      const region = await open(fixture, accessRegion);
+      const asAdmin = (...args: string[]): Promise<string> =>
+        runCli(skerryBin, region, [...args, '--access-token', tokens.admin, '--output', 'json']);
+      const connect = (accessToken: string) => region.client(region.nodes, { accessToken });
+      expect(JSON.parse(await asAdmin('access', 'ls'))).toMatchObject(readJson<object>(fixture, 'access.json'));
 
-    await asAdmin('backup', 'restore', join(fixturePath('release-0.2'), 'backup.jsonl'), '--as', 'new');
-    // A restore makes new writes, and leaves out keys that are attached to a lease.
-    const saved = readJson<Contents>('release-0.2', 'contents.json').keys.filter(({ key }) => key !== 'more/leased');
-    expect(valuesOf((await contentsOf(await connect(tokens.admin))).keys)).toEqual(valuesOf(saved));
+      await asAdmin('backup', 'restore', join(fixturePath(`release-${release}`), 'backup.jsonl'), '--as', 'new');
+      // A restore makes new writes, and leaves out keys that are attached to a lease.
+      const saved = readJson<Contents>(`release-${release}`, 'contents.json').keys.filter(
+        ({ key }) => key !== 'more/leased',
+      );
+      expect(valuesOf((await contentsOf(await connect(tokens.admin))).keys)).toEqual(valuesOf(saved));
 
-    const reader = await connect(tokens.reader);
-    expect((await reader.get('kept/register-4')).value).toBe('swapped');
-    await expect(reader.get('more/empty')).rejects.toMatchObject({ code: 'FORBIDDEN' });
-    await expect(reader.set('kept/register-4', 'changed')).rejects.toMatchObject({ code: 'FORBIDDEN' });
-    const revoked = await fetch(`${region.nodes[0]?.adminUrl}/status`, {
-      headers: { authorization: `Bearer ${tokens.revoked}` },
-    });
-    expect(revoked.status).toBe(401);
-  });
+      const reader = await connect(tokens.reader);
+      expect((await reader.get('kept/register-4')).value).toBe('swapped');
+      await expect(reader.get('more/empty')).rejects.toMatchObject({ code: 'FORBIDDEN' });
+      await expect(reader.set('kept/register-4', 'changed')).rejects.toMatchObject({ code: 'FORBIDDEN' });
+      const revoked = await fetch(`${region.nodes[0]?.adminUrl}/status`, {
+        headers: { authorization: `Bearer ${tokens.revoked}` },
+      });
+      expect(revoked.status).toBe(401);
+    },
+  );
 });
 
 /** Leaves out what a restore may change: versions, causal contexts, and how a document's changes are divided into chunks. */

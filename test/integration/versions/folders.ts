@@ -1,8 +1,10 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { execFile } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { Region, RegionOptions } from '../../faults/lib/region.ts';
+import { createTestDirectory } from '../../lib/directories.mjs';
 
 const home = join(import.meta.dirname, 'testdata');
 /** What LMDB and the node make anew. */
@@ -15,25 +17,40 @@ export function fixturePath(fixture: string): string {
   return join(home, fixture);
 }
 
-/** Copies a fixture's data directories to a new temporary directory, where a region of the nodes n1, n2 and n3 expects them. */
+/** Copies a fixture's data directories to a new temporary directory, where a `Region` or `Cluster` expects them. */
 export function unpack(fixture: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-versions-'));
-  for (const node of readdirSync(fixturePath(fixture), { withFileTypes: true })) {
-    if (!node.isDirectory()) continue;
-    mkdirSync(join(folder, node.name));
-    const from = join(fixturePath(fixture), node.name);
-    for (const part of readdirSync(from))
-      writeFileSync(join(folder, node.name, part.replace(/\.gz$/, '')), gunzipSync(readFileSync(join(from, part))));
+  const folder = createTestDirectory('versions');
+  for (const file of readdirSync(fixturePath(fixture), { recursive: true, encoding: 'utf8' })) {
+    if (!file.endsWith('.gz')) continue;
+    const target = join(folder, file.slice(0, -'.gz'.length));
+    mkdirSync(dirname(target), { recursive: true });
+    writeFileSync(target, gunzipSync(readFileSync(join(fixturePath(fixture), file))));
   }
   return folder;
 }
 
-/** Stores the data directories of a stopped region as a fixture. */
+/** Stores the data directories of a stopped region as a fixture. It never overwrites one. */
 export function pack({ nodes }: Region, fixture: string): void {
   for (const { name, dataFolder } of nodes) {
     const to = join(fixturePath(fixture), name);
     mkdirSync(to, { recursive: true });
     for (const part of readdirSync(dataFolder).filter((file) => !passing.includes(file)))
-      writeFileSync(join(to, `${part}.gz`), gzipSync(readFileSync(join(dataFolder, part)), { level: 9 }));
+      writeFileSync(join(to, `${part}.gz`), gzipSync(readFileSync(join(dataFolder, part)), { level: 9 }), {
+        flag: 'wx',
+      });
   }
+}
+
+export function readJson<T>(fixture: string, name: string): T {
+  return JSON.parse(readFileSync(join(fixturePath(fixture), name), 'utf8')) as T;
+}
+
+export function writeJson(fixture: string, name: string, value: unknown): void {
+  writeFileSync(join(fixturePath(fixture), name), `${JSON.stringify(value, null, 2)}\n`);
+}
+
+/** Runs a command of the CLI `bin` against the first node of a region, and resolves to its standard output. */
+export async function runCli(bin: string, { nodes }: Region, args: readonly string[]): Promise<string> {
+  const endpoint = ['--endpoint', nodes[0]?.clientUrl ?? ''];
+  return (await promisify(execFile)(process.execPath, [bin, ...args, ...endpoint])).stdout;
 }

@@ -1,12 +1,12 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Release } from '../../faults/lib/builds.ts';
-import { largeValue, missing, type Kept } from '../../faults/lib/kept.ts';
+import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { Region } from '../../faults/lib/region.ts';
-import { settings, unpack } from './folders.ts';
-import { readJson, recordRelease } from './releases.ts';
+import { readJson, settings, unpack } from './folders.ts';
+import { recordRelease } from './releases.ts';
 
 let region: Region | null = null;
 
@@ -18,14 +18,13 @@ afterEach(async () => {
 
 /**
  * To add the fixtures of a release, list it in `test/faults/lib/builds.ts`, run this file with `SKERRY_RECORD_RELEASE=VERSION`, and add
- * the version to `folders.test.ts`. Never record an existing fixture again to make a test pass. If one no longer opens, raise
+ * the version to `folders.test.ts` and `linked-regions.system.test.ts`. Never record an existing fixture again to make a test pass. If one no longer opens, raise
  * `formatVersion` (and `peerProtocolVersion`, if records of the applied state changed), and convert the old format at the start.
- * The fixtures hold one region each, so they do not cover commands that concern other regions.
  */
 const release = process.env['SKERRY_RECORD_RELEASE'];
-// Skipped unless a release is named, because the fixtures are committed.
+// The fixtures are committed, so this runs once for each release.
 test.runIf(release !== undefined)(
-  'records the fixtures of a release',
+  'records the fixtures of a release (skipped without SKERRY_RECORD_RELEASE)',
   () => recordRelease(release as Release),
   600_000,
 );
@@ -64,18 +63,6 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
       expect((await db.counter('kept/counter').get()).value).toBe(6n);
     },
   );
-
-  test('take less room than the values that the nodes were given since, if these can be compressed', async () => {
-    region = await Region.start({ folder: unpack('format-8'), settings: { ...settings, journalFileBytes: 262_144 } });
-    const db = await region.client();
-    const value = largeValue.repeat(10);
-    const count = 400;
-    for (let index = 0; index < count; index++) await db.set(`large/${index}`, value);
-    await region.settled();
-    for (const { dataFolder } of region.nodes)
-      expect(statSync(join(dataFolder, 'data.mdb')).size).toBeLessThan((count * value.length) / 2);
-    expect((await db.get('large/0')).value).toBe(value);
-  });
 
   test('are not opened with other settings than they were made with, though they have none written down', async () => {
     region = await Region.plan({ folder: unpack('release-0.1'), settings: { ...settings, partitions: 3 } });

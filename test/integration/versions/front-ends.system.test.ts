@@ -1,9 +1,8 @@
-import { rmSync } from 'node:fs';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { Region } from '../../faults/lib/region.ts';
+import { describe, expect, test } from 'vitest';
 import { until } from '../../faults/lib/until.ts';
 import { freePorts } from '../../lib/ports.ts';
-import { fixturePath, pack, unpack } from './folders.ts';
+import { pack, unpack } from './folders.ts';
+import { startRegion } from './regions.ts';
 
 const fixture = 'format-9-front-ends';
 const flags = '18446744073709551615';
@@ -12,11 +11,7 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 async function start(folder?: string) {
   const [etcdPort, consulPort] = await freePorts(2);
   const settings = { etcdPort, consulPort, journalFileBytes: 65_536 };
-  const region = await Region.start({ nodes: 1, settings, ...(folder !== undefined && { folder }) });
-  onTestFinished(async () => {
-    await region.stop();
-    region.remove();
-  });
+  const region = await startRegion({ nodes: 1, settings, ...(folder !== undefined && { folder }) });
   const send = async (url: string, init: RequestInit): Promise<string> => (await fetch(url, init)).text();
   return {
     region,
@@ -29,21 +24,23 @@ async function start(folder?: string) {
 }
 
 describe('the state of the etcd and Consul APIs', { timeout: 120_000 }, () => {
-  // Skipped unless asked for, because the fixture is committed.
-  test.runIf(process.env['SKERRY_RECORD_FRONT_ENDS'] !== undefined)('records its fixture', async () => {
-    const { region, db, etcd, consul } = await start();
-    await until('history', async () => (await db.historyStatus()).enabled);
-    await db.setLockRegion('jobs/', region.name);
-    for (const value of ['1', '2', '3']) await etcd('kv/put', { key: base64('counted'), value: base64(value) });
-    await etcd('kv/compaction', { revision: 3 });
-    await etcd('lease/grant', { ID: 7, TTL: 86_400 });
-    await etcd('kv/put', { key: base64('jobs/leased'), value: base64('alive'), lease: 7 });
-    const { ID } = JSON.parse(await consul('PUT', 'session/create', '{"Name":"holder"}')) as { ID: string };
-    expect(await consul('PUT', `kv/jobs/locked?acquire=${ID}&flags=${flags}`, 'held')).toMatch(/^true/);
-    await region.stop();
-    rmSync(fixturePath(fixture), { recursive: true, force: true });
-    pack(region, fixture);
-  });
+  // The fixture is committed, so this runs only on request.
+  test.runIf(process.env['SKERRY_RECORD_FRONT_ENDS'] !== undefined)(
+    'records its fixture (skipped without SKERRY_RECORD_FRONT_ENDS)',
+    async () => {
+      const { region, db, etcd, consul } = await start();
+      await until('history', async () => (await db.historyStatus()).enabled);
+      await db.setLockRegion('jobs/', region.name);
+      for (const value of ['1', '2', '3']) await etcd('kv/put', { key: base64('counted'), value: base64(value) });
+      await etcd('kv/compaction', { revision: 3 });
+      await etcd('lease/grant', { ID: 7, TTL: 86_400 });
+      await etcd('kv/put', { key: base64('jobs/leased'), value: base64('alive'), lease: 7 });
+      const { ID } = JSON.parse(await consul('PUT', 'session/create', '{"Name":"holder"}')) as { ID: string };
+      expect(await consul('PUT', `kv/jobs/locked?acquire=${ID}&flags=${flags}`, 'held')).toMatch(/^true/);
+      await region.stop();
+      pack(region, fixture);
+    },
+  );
 
   test('in its first stored format keeps revisions, leases, sessions, flags and lock regions', async () => {
     const { region, db, etcd, consul } = await start(unpack(fixture));

@@ -1,13 +1,12 @@
-import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { Client } from '@skerry/client';
 import { binOf, type Release } from '../../faults/lib/builds.ts';
 import { addLeaseAndConflict } from '../../faults/lib/kept-extras.ts';
 import { fill, largeValue } from '../../faults/lib/kept.ts';
-import { withRegion, type Region, type RegionOptions } from '../../faults/lib/region.ts';
-import { fixturePath, pack, settings } from './folders.ts';
+import { withRegion, type RegionOptions } from '../../faults/lib/region.ts';
+import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';
+import { recordLinkedRegions } from './linked-regions.ts';
 
 /** Every key and ledger entry of a region, in a form that can be stored as JSON. */
 export interface Contents {
@@ -20,10 +19,6 @@ export type Tokens = Readonly<Record<'admin' | 'reader' | 'revoked', string>>;
 
 /** Access rules have a region of their own, because they would make every other check need a token. */
 export const accessRegion: RegionOptions = { nodes: 1, settings: { partitions: 1 } };
-
-export function readJson<T>(fixture: string, name: string): T {
-  return JSON.parse(readFileSync(join(fixturePath(fixture), name), 'utf8')) as T;
-}
 
 /** Reads from the local state of the client's node. */
 export async function contentsOf(db: Client): Promise<Contents> {
@@ -46,19 +41,12 @@ function toJson(_name: string, value: unknown): unknown {
   return value instanceof Uint8Array ? { hex: Buffer.from(value).toString('hex') } : value;
 }
 
-/** Runs a command of the CLI `bin` against the first node of a region, and resolves to its standard output. */
-export async function runCli(bin: string, { nodes }: Region, args: readonly string[]): Promise<string> {
-  const endpoint = ['--endpoint', nodes[0]?.clientUrl ?? ''];
-  return (await promisify(execFile)(process.execPath, [bin, ...args, ...endpoint])).stdout;
-}
-
 /** Builds a release, fills a region of it, and stores the data directories that it leaves behind in `testdata`. */
 export async function recordRelease(release: Release): Promise<void> {
   const bin = await binOf(release);
   const fixture = `release-${release}`;
   const directory = fixturePath(fixture);
-  rmSync(directory, { recursive: true, force: true });
-  mkdirSync(directory, { recursive: true });
+  mkdirSync(directory);
   // Small journal files make the node move records to its database, where large values are compressed.
   const options = { bin, settings: release === '0.1' ? settings : { ...settings, journalFileBytes: 65_536 } };
   await withRegion(options, async (region) => {
@@ -74,6 +62,7 @@ export async function recordRelease(release: Release): Promise<void> {
     writeJson(fixture, 'kept.json', kept);
   });
   if (release !== '0.1') await recordAccess(bin, `${fixture}-access`);
+  if (release !== '0.1' && release !== '0.2') await recordLinkedRegions(release);
 }
 
 async function addValues(db: Client, release: Release): Promise<void> {
@@ -112,13 +101,8 @@ async function recordAccess(bin: string, fixture: string): Promise<void> {
     await access('token', 'del', revoked.id);
     const listing: unknown = JSON.parse(await access('ls'));
     await region.nodes[0]?.stop();
-    rmSync(fixturePath(fixture), { recursive: true, force: true });
     pack(region, fixture);
     writeJson(fixture, 'access.json', listing);
     writeJson(fixture, 'tokens.json', { admin: admin.token, reader: reader.token, revoked: revoked.token });
   });
-}
-
-function writeJson(fixture: string, name: string, value: unknown): void {
-  writeFileSync(join(fixturePath(fixture), name), `${JSON.stringify(value, null, 2)}\n`);
 }

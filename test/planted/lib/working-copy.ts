@@ -1,6 +1,6 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { plant, type PlantedBug } from './bug.ts';
 import { runChild } from './child.ts';
 
@@ -25,7 +25,7 @@ export class WorkingCopy {
 
   constructor(root: string) {
     this.#root = root;
-    this.folder = mkdtempSync(join(tmpdir(), 'skerry-planted-'));
+    this.folder = createTestDirectory('planted');
     for (const path of copied) {
       cpSync(join(root, path), join(this.folder, path), {
         recursive: true,
@@ -63,6 +63,6 @@ export class WorkingCopy {
   }
 
   remove(): void {
-    rmSync(this.folder, { recursive: true, force: true });
+    removeTestDirectory(this.folder);
   }
 }

@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import type { CliContext } from '../command.ts';
 import { exitCode } from '../exit-code.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
@@ -11,13 +11,13 @@ let folder: string;
 let context: CliContext;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-bench-command-'));
+  folder = createTestDirectory('bench-command');
   const connect: CliContext['connect'] = () => Promise.reject(new Error('nobody is to be asked'));
   context = { terminal: testTerminal(), connect, exit: exitCode.valid };
 });
 
 afterEach(() => {
-  rmSync(folder, { recursive: true });
+  removeTestDirectory(folder);
 });
 
 test.each([

@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { runCli } from '../program.ts';
 import { foreignCertificate } from '../testing/foreign-certificates.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
@@ -9,9 +9,9 @@ import { testTerminal } from '../testing/test-terminal.ts';
 let folder = '';
 
 beforeEach(() => {
-  const parent = mkdtempSync(join(tmpdir(), 'skerry-certs-'));
+  const parent = createTestDirectory('certs');
   folder = join(parent, 'certs');
-  return () => rmSync(parent, { recursive: true });
+  return () => removeTestDirectory(parent);
 });
 
 async function certs(...args: string[]): Promise<{ code: number; out: string; err: string }> {

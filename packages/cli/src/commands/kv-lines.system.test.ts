@@ -1,17 +1,17 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { runCli } from '../program.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
 
 let folder: string;
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-files-'));
+  folder = createTestDirectory('files');
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => removeTestDirectory(folder));
 
 async function kv(
   db: MemoryDatabase,

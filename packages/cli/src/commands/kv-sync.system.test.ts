@@ -1,15 +1,7 @@
-import {
-  appendFileSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { runCli } from '../program.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
@@ -111,7 +103,7 @@ test('nothing is removed through a symbolic link', async () => {
   const outside = join(folder.path, 'outside');
   mkdirSync(outside);
   writeFileSync(join(outside, 'a'), '1');
-  rmSync(join(target, 'sub'), { recursive: true });
+  removeTestDirectory(join(target, 'sub'));
   symlinkSync(outside, join(target, 'sub'));
   store({});
   expect([(await sync())[0], readdirSync(outside)]).toEqual([0, ['a']]);

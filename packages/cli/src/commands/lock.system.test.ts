@@ -1,13 +1,13 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { runCli } from '../program.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'skerry-lock-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createTestDirectory('lock');
+afterAll(() => removeTestDirectory(folder));
 
 async function skerry(
   db: MemoryDatabase,

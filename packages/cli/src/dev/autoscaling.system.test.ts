@@ -1,11 +1,18 @@
 import { expect, test } from 'vitest';
+import { freeBasePort } from '../../../../test/lib/ports.ts';
 import { temporaryFolder, until } from '../testing/fake-node.ts';
 import { autoscale } from './autoscaling.ts';
 import { Fleet } from './fleet.ts';
 
 test('nodes come with the load and go with it, and those that the cluster began with stay', async () => {
   using folder = temporaryFolder();
-  const fleet = new Fleet({ sizes: [1], link: 'direct', partitions: 4, dataDir: folder.path, basePort: 18_900 });
+  const fleet = new Fleet({
+    sizes: [1],
+    link: 'direct',
+    partitions: 4,
+    dataDir: folder.path,
+    basePort: await freeBasePort(),
+  });
   const end = new AbortController();
   const done: string[] = [];
   const said: string[] = [];

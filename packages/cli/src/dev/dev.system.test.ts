@@ -4,6 +4,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync 
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { freeBasePort } from '../../../../test/lib/ports.ts';
 import { fakeCommand, fakePrograms, temporaryFolder, until } from '../testing/fake-node.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { runCli } from '../program.ts';
@@ -12,8 +13,7 @@ import { runDev, serverArguments, type DevParts } from './dev.ts';
 import { findNatsServer } from './nats.ts';
 import { birthOf, isAlive, readDevState, writeDevState, type DevState } from './state-file.ts';
 
-/** The nodes are fakes that listen nowhere; below the ports that the kernel gives to outgoing connections. */
-const basePort = 18_500;
+const basePort = await freeBasePort();
 
 function options(dataDir: string): Parameters<typeof runDev>[0] {
   return { sizes: [1, 1], link: 'direct', partitions: 1, dataDir, basePort, json: true };
@@ -69,7 +69,7 @@ describe('skerry dev', () => {
     first.interrupt();
     await run;
     for (const name of ['region-1-1', 'region-2-1']) mkdirSync(join(folder.path, name), { recursive: true });
-    const moved = { ...options(folder.path), basePort: basePort + 1_000 };
+    const moved = { ...options(folder.path), basePort: await freeBasePort() };
     await expect(runDev(moved, testTerminal(), parts(fakePrograms.obedient))).rejects.toThrow(
       `--base-port ${basePort}`,
     );
@@ -318,7 +318,7 @@ describe('skerry dev --link nats', () => {
     const run = runDev({ ...options(dataDir), link: 'nats' }, terminal, parts(fakePrograms.obedient));
     await until(() => terminal.printed() !== '');
     const nats = readDevState(dataDir)?.nats;
-    expect(nats).toMatchObject({ url: 'nats://127.0.0.1:18503', storeDir: join(dataDir, 'nats') });
+    expect(nats).toMatchObject({ url: `nats://127.0.0.1:${basePort + 3}`, storeDir: join(dataDir, 'nats') });
     expect(isAlive(nats!.pid!)).toBe(true);
     terminal.interrupt();
     expect(await run).toBe(0);

@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 
 /** Node programs that stand in for `skerry server`; each runs until told to stop, except where its name says so. */
 export const fakePrograms = {
@@ -21,11 +19,11 @@ export function fakeCommand(program: string): { command: string; args: string[] 
 
 /** A fresh folder for one test, removed when it ends. */
 export function temporaryFolder(): { readonly path: string; [Symbol.dispose](): void } {
-  const path = mkdtempSync(join(tmpdir(), 'skerry-cli-'));
+  const path = createTestDirectory('cli');
   return {
     path,
     [Symbol.dispose]: () => {
-      rmSync(path, { recursive: true, force: true });
+      removeTestDirectory(path);
     },
   };
 }

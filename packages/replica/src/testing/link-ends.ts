@@ -150,7 +150,9 @@ export function nextTurn(): Promise<void> {
 /** Sends a frame until it is there: what is sent while a connection comes and goes may be lost. */
 export async function deliver(from: End, to: End, frame: string): Promise<void> {
   await untilTrue(`${frame} arrives`, () => {
-    if (texts(to.framesFrom(from)).includes(frame)) return true;
+    // Decoding large frames in every turn would keep a slow reader from catching up.
+    const candidates = to.framesFrom(from).filter(({ length }) => length === text(frame).length);
+    if (texts(candidates).includes(frame)) return true;
     from.send(to, text(frame));
     return false;
   });

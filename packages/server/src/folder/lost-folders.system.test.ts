@@ -1,6 +1,6 @@
-import { rmSync } from 'node:fs';
 import { randomInt, SeededRandom } from '@skerry/base';
 import { afterEach, describe, expect, test } from 'vitest';
+import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { TestRegion } from '../testing/region.ts';
 import { TestClient } from '../testing/test-client.ts';
 import { until } from '../testing/until.ts';
@@ -22,7 +22,7 @@ async function regionThatLost(lost: readonly string[]): Promise<TestRegion> {
   // Each node has it, and not a majority alone.
   for (const name of names) expect(await made.get(name, 'k')).toBe('v');
   for (const name of names) await made.kill(name);
-  for (const name of lost) rmSync(made.node(name).dataFolder, { recursive: true });
+  for (const name of lost) removeTestDirectory(made.node(name).dataFolder);
   return made;
 }
 
@@ -129,7 +129,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
     await until('three voters', () => made.node('b').server?.status().partitions[0]?.voters.length === 3, 10_000);
     expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
     await made.kill('a');
-    rmSync(made.node('a').dataFolder, { recursive: true });
+    removeTestDirectory(made.node('a').dataFolder);
     await made.startNode('a', { bootstrap: ['a'] });
     await untilNotReady(made, 'a', 'has lost its data');
     expect(await made.get('b', 'k')).toBe('v');
@@ -140,7 +140,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
     await startIn(made, ['a', 'b', 'c'], ['b', 'c']);
     for (const name of ['b', 'c']) await untilNotReady(made, name, 'has lost its data');
     for (const name of names) await made.kill(name);
-    rmSync(made.node('a').dataFolder, { recursive: true });
+    removeTestDirectory(made.node('a').dataFolder);
     for (const name of names) await made.startNode(name, { bootstrap: names });
     for (const name of ['b', 'c']) await expectToServeNobody(made, name);
     await untilNotReady(made, 'a', 'b has also lost its data');

@@ -1,5 +1,5 @@
-import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, test } from 'vitest';
+import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { TestRegion } from '../testing/region.ts';
 import { until } from '../testing/until.ts';
 
@@ -42,7 +42,7 @@ describe('a node with an empty folder that is no member of a region that exists'
     await made.set('a', 'k', 'v');
     expect(await made.order('a', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
     await made.kill('c');
-    rmSync(made.node('c').dataFolder, { recursive: true });
+    removeTestDirectory(made.node('c').dataFolder);
     await made.startNode('c', { bootstrap: names });
     await expectToBeNoFounder(made, 'c');
   });
@@ -53,7 +53,7 @@ describe('a node with an empty folder that is no member of a region that exists'
     await made.untilLed();
     await made.set('a', 'k', 'v');
     for (const name of names) await made.kill(name);
-    for (const name of ['b', 'c']) rmSync(made.node(name).dataFolder, { recursive: true });
+    for (const name of ['b', 'c']) removeTestDirectory(made.node(name).dataFolder);
     await made.startNode('a', { bootstrap: names }, 'soleSurvivor');
     await made.untilReady('a');
     await until('it is the only member', () => made.said.some((line) => line.includes('now the only member')), 10_000);

@@ -1,7 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { filesOf } from '../../../cli/src/certs/files.ts';
 import { makeCertificates } from '../../../cli/src/certs/folder.ts';
 import { ConsulClient } from '../testing/consul-client.ts';
@@ -137,8 +136,8 @@ describe('a web page', () => {
 });
 
 test('with TLS and tlsClients, the port serves only clients that have a certificate', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-consul-tls-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestDirectory('consul-tls');
+  onTestFinished(() => removeTestDirectory(folder));
   const nodes = [{ cluster: 'test', region: 'region-1', node: 'a', hosts: ['127.0.0.1'] }];
   await makeCertificates({ folder, nodes, clients: ['ops'], days: 30 });
   const { ca: tlsCa, cert: tlsCert, key: tlsKey } = filesOf(folder, 'a');

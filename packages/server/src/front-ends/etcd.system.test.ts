@@ -1,11 +1,10 @@
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { filesOf } from '../../../cli/src/certs/files.ts';
 import { makeCertificates } from '../../../cli/src/certs/folder.ts';
 import { GrpcClient } from '../../../etcd/src/testing/grpc-client.ts';
@@ -107,7 +106,7 @@ describe('with TLS and client certificates, the etcd front end', () => {
   let credentials: { ca: Buffer; cert: Buffer; key: Buffer };
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'skerry-etcd-'));
+    directory = createTestDirectory('etcd');
     const nodes = [{ cluster: 'test', region: 'region-1', node: 'a', hosts: ['127.0.0.1'] }];
     await makeCertificates({ folder: directory, nodes, clients: ['ops'], days: 30 });
     const { ca: tlsCa, cert: tlsCert, key: tlsKey } = filesOf(directory, 'a');
@@ -118,7 +117,7 @@ describe('with TLS and client certificates, the etcd front end', () => {
   });
   afterAll(async () => {
     await region.stop();
-    rmSync(directory, { recursive: true });
+    removeTestDirectory(directory);
   });
 
   function connect(...args: ConstructorParameters<typeof GrpcClient>): GrpcClient {

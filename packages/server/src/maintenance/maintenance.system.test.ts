@@ -1,6 +1,6 @@
-import { rmSync } from 'node:fs';
 import { replicaId } from '@skerry/base';
 import { describe, expect, test, type TestContext } from 'vitest';
+import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import type { RunningServer } from '../server.ts';
 import { TestRegion } from '../testing/region.ts';
 import { TestClient } from '../testing/test-client.ts';
@@ -30,7 +30,7 @@ function untilUnready(region: TestRegion, name: string, reason: string): Promise
 
 async function wipe(region: TestRegion, name: string): Promise<void> {
   await region.kill(name);
-  rmSync(region.node(name).dataFolder, { recursive: true });
+  removeTestDirectory(region.node(name).dataFolder);
 }
 
 describe.concurrent('maintenance', () => {

@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LiveCertificates, nodeUri } from '@skerry/sockets';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { issue, makeAuthority, type Issued } from '../../../cli/src/certs/authority.ts';
 import { introduce, startMeshNode, type TestNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
@@ -12,12 +12,12 @@ let folder = '';
 let authority: Issued;
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-peer-tls-'));
+  folder = createTestDirectory('peer-tls');
   authority = await makeAuthority('test', 1);
 });
 
 afterEach(() => nodes.splice(0).forEach((node) => node.stop()));
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => removeTestDirectory(folder));
 
 function fileWith(name: string, text: string): string {
   writeFileSync(join(folder, name), text);

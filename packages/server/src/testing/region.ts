@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { loadConfig } from '../config.ts';
 import type { Fatal } from '../fatal.ts';
 import { startServer, type RunningServer, type StartOrder } from '../server.ts';
@@ -25,7 +24,7 @@ export class TestRegion {
   readonly fatals: Fatal[] = [];
   /** What the nodes logged. */
   readonly said: string[] = [];
-  readonly #folder = mkdtempSync(join(tmpdir(), 'skerry-region-'));
+  readonly #folder = createTestDirectory('region');
   readonly #options: Readonly<Record<string, unknown>>;
 
   private constructor(options: Readonly<Record<string, unknown>>) {
@@ -166,7 +165,7 @@ export class TestRegion {
 
   async stop(): Promise<void> {
     await Promise.all(this.nodes.map(async ({ server }) => server?.kill()));
-    rmSync(this.#folder, { recursive: true, force: true });
+    removeTestDirectory(this.#folder);
   }
 
   async #fetch(

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { issue, makeAuthority, type Issued } from '../../../cli/src/certs/authority.ts';
 import {
   dial,
@@ -32,12 +32,12 @@ let authority: Issued;
 let foreign: Issued;
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'skerry-tls-'));
+  folder = createTestDirectory('tls');
   authority = await makeAuthority('ours', 30);
   foreign = await makeAuthority('theirs', 30);
 });
 
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => removeTestDirectory(folder));
 
 /** Files of a certificate for `name`. */
 async function filesFor(

@@ -1,21 +1,17 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach } from 'vitest';
+import { onTestFinished } from 'vitest';
 import type { StorageCorruptError, StorageEvents } from '@skerry/replica';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 
-const made: string[] = [];
-
-/** A folder that is removed after the test. */
+/** An empty directory that is removed after the test, together with the directories that the storage sets aside next to it. */
 export function temporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'skerry-storage-'));
-  made.push(folder);
+  const parent = createTestDirectory('storage');
+  onTestFinished(() => removeTestDirectory(parent));
+  const folder = join(parent, 'node');
+  mkdirSync(folder, { mode: 0o700 });
   return folder;
 }
-
-afterEach(() => {
-  for (const folder of made.splice(0)) rmSync(folder, { recursive: true, force: true });
-});
 
 /** Events that a test looks at afterwards. */
 export class RecordedEvents implements StorageEvents {

@@ -1,7 +1,8 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { createTestDirectory } from '../../../lib/directories.mjs';
 import { decoded, pathOf, type Api, type ApiObject, type Secret } from './api.ts';
 import { defineResource } from './control-plane.ts';
 
@@ -28,7 +29,7 @@ export async function startCertManager(api: Api, state: string): Promise<void> {
   const certificates = await api.mirror<Certificate>(`/apis/${group}/v1/certificates`, () => {
     for (const certificate of certificates.values()) {
       const request = JSON.stringify([certificate.metadata.uid, certificate.spec]);
-      if (!issued.has(request)) void issue(api, certificate, mkdtempSync(join(state, 'issue-')));
+      if (!issued.has(request)) void issue(api, certificate, createTestDirectory('issue', state));
       issued.add(request);
     }
   });

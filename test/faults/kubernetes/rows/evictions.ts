@@ -14,7 +14,6 @@ export const evictions: Row = {
     await request(north, 'greeting', { method: 'PUT', body: 'hello' });
 
     await evictAll(trial, north, load);
-    // The short variant omits this check, because a node that stalls on a slow machine also delays a shutdown.
     const delayed = [0, 1, 2].filter((ordinal) => trial.logOf(north, ordinal).includes('delaying the shutdown'));
     trial.expect.equal('the list of pods that were evicted while the quorum needed them', delayed, []);
 
@@ -28,7 +27,7 @@ export const evictions: Row = {
   },
 };
 
-export async function evictAll(trial: Trial, north: Release, load: Load): Promise<void> {
+async function evictAll(trial: Trial, north: Release, load: Load): Promise<void> {
   for (const ordinal of [0, 1, 2]) await evict(trial, north, ordinal);
   await trial.until('the last evicted pod to be ready', () => north.pods().filter(isReady).length === 3);
   await trial.measure(load, 'in three evictions');

@@ -1,3 +1,4 @@
+import { previousRelease } from '../../lib/builds.ts';
 import type { Row } from '../trial.ts';
 import { autoscaling } from './autoscaling.ts';
 import { downgrade } from './downgrade.ts';
@@ -7,7 +8,6 @@ import { lostVolume } from './lost-volume.ts';
 import { names } from './names.ts';
 import { oldValues } from './old-values.ts';
 import { resize, singleNode } from './resize.ts';
-import { smoke } from './smoke.ts';
 import { tlsLater } from './tls-later.ts';
 import { twoRegions } from './two-regions.ts';
 import { upgrade } from './upgrade.ts';
@@ -15,7 +15,8 @@ import { upgrade } from './upgrade.ts';
 /** The longest rows come first, so that all lanes finish at about the same time. */
 export const rows: readonly Row[] = [
   upgrade,
-  downgrade,
+  downgrade('0.2'),
+  downgrade(previousRelease),
   names,
   resize,
   evictions,
@@ -27,9 +28,3 @@ export const rows: readonly Row[] = [
   singleNode,
   image,
 ];
-
-export const shortRows: readonly Row[] = [smoke];
-
-export function needsPreviousRelease(row: string): boolean {
-  return [names, downgrade, oldValues].some(({ name }) => name === row);
-}

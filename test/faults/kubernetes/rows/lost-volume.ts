@@ -49,7 +49,7 @@ export const lostVolume: Row = {
   },
 };
 
-export async function replaceVolume(trial: Trial, north: Release, load: Load): Promise<void> {
+async function replaceVolume(trial: Trial, north: Release, load: Load): Promise<void> {
   const claim = (): Promise<Claim | null> =>
     trial.cluster.api.get(pathOf('persistentvolumeclaims', { namespace: north.namespace, name: 'data-north-1' }));
   const lost = (await claim())?.metadata.uid;

@@ -4,9 +4,10 @@ import type { Row, Trial } from '../trial.ts';
 /** Upgrades a release of the 0.2 chart and image, whose certificates have only the short names. */
 export const names: Row = {
   name: 'names',
+  from: '0.2',
   async run(trial) {
     const north = new Release(trial, 'names');
-    await north.installPrevious('--set tls.secret=certs');
+    await north.installEarlier('--set tls.secret=certs');
     await issueCertificates(trial, north, ['north-nodes']);
     north.credentials = { tls: { ca: trial.read('certs/ca.pem') } };
     await north.untilRolledOut();

@@ -64,8 +64,7 @@ it('I11: a tombstone that comes with a state which is half merged waits for the 
   expect([hasRecord(world, 'r3', 'k'), elements(world, 'r3')]).toEqual([true, null]);
 });
 
-// A limit (docs/limits.md).
-it.fails('I13: a session that read a state which is half merged reads no older one without being told that it is behind', () => {
+it.fails('I13: a session that read a state which is half merged reads no older one without being told that it is behind (skipped because of a known bug, listed in docs/limits.md)', () => {
   const world = half();
   const read = { kind: 'read', key: 'k', type: 'set', consistent: true } as const;
   expect(world.ask('r2', read)).toMatchObject({ valid: true });

@@ -1,17 +1,17 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 import { TestClient } from '../../testing/test-client.ts';
 import { PageFiles } from './files.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'skerry-console-'));
-const ends: (() => unknown)[] = [() => rmSync(folder, { recursive: true, force: true })];
+const folder = createTestDirectory('console');
+const ends: (() => unknown)[] = [() => removeTestDirectory(folder)];
 let server: TestServer | null = null;
 
 afterEach(async () => {

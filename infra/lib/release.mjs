@@ -1,0 +1,122 @@
+// `npm run test:release`: the tests that are too slow for CI, or need programs that CI does not install.
+import { delimiter, join } from 'node:path';
+import { compileTestProgram } from './build.mjs';
+import { installCompatPrograms, programsNeededBy } from './compat.mjs';
+import { addCounts, noTests, oneFailure } from './counts.mjs';
+import { installNewestNode, installPrograms } from './install-programs.mjs';
+import { CommandError, run } from './process.mjs';
+import { extendPath, missingPrograms, programsOfTier } from './system-programs.mjs';
+import { findTestFiles, parseSelection } from './test-selection.mjs';
+import { printMissing, runCounted, runSteps, vitest } from './tiers.mjs';
+
+/**
+ * @import { Counts } from './counts.mjs'
+ * @import { Step } from './tiers.mjs'
+ * @typedef {object} Part
+ * @property {string} summary
+ * @property {(files: readonly string[]) => Promise<Counts>} run
+ * @property {string} [directory] The part runs the release tests below this directory that no earlier part has.
+ */
+
+/** @type {Readonly<Record<string, Part>>} */
+const parts = {
+  node: { summary: 'the smoke test on the newest Node.js', run: onNewestNode },
+  clients: {
+    summary: 'etcd and Consul tools, and differential tests against the real servers',
+    directory: 'test/compat/',
+    run: withCompatPrograms,
+  },
+  versions: {
+    summary: 'upgrades, downgrades and clients, with builds of the earlier releases',
+    directory: 'test/integration/versions/',
+    run: withReleaseBuilds,
+  },
+  faults: {
+    summary: 'short runs of the fault scenarios that CI does not run',
+    directory: 'test/integration/faults/',
+    run: runFiles,
+  },
+  http: { summary: 'schemathesis, and the Go and Java examples', directory: 'test/integration/http/', run: runFiles },
+  system: {
+    summary: 'slow system tests: the tutorial, backups under load, autoscaling, NATS topologies, installation from git',
+    directory: '',
+    run: runFiles,
+  },
+  kubernetes: { summary: 'every row of the Kubernetes scenario on 1.34, with its time limits', run: onKubernetes },
+};
+
+const usage = `usage: npm run test:release -- [--only PART[,PART…]] [--install]
+
+Runs the tests that a release must pass in addition to CI. They need root, the git history, go, micromamba and python3,
+and take up to 50 minutes on two idle cores. Missing programs are installed into .cache, except for Debian packages.
+
+  --install     also install the missing Debian packages with apt-get; without them, their tests are skipped
+  --only PART   run only these parts:
+
+${Object.entries(parts)
+  .map(([name, { summary }]) => `    ${name.padEnd(12)}${summary}`)
+  .join('\n')}`;
+
+/** @param {readonly string[]} args */
+export async function releaseTier(args) {
+  const { names, flags } = parseSelection(args, { usage, switches: ['install'] });
+  if (flags.has('help')) {
+    console.log(usage);
+    return 0;
+  }
+  const unknown = names.find((name) => !Object.hasOwn(parts, name));
+  if (unknown !== undefined)
+    throw new CommandError(`--only ${unknown} is not a part; the parts are ${Object.keys(parts).join(', ')}`);
+  extendPath();
+  const files = ['packages', 'test', 'infra'].flatMap((directory) => findTestFiles(directory, /\.release\.test\.ts$/));
+  const chosen = Object.entries(parts).filter(([name]) => names.length === 0 || names.includes(name));
+  /** @type {Step[]} */
+  const steps = chosen.map(([name, part]) => [name, () => part.run(files.filter((file) => partOf(file) === part))]);
+  if (chosen.some(([, { directory }]) => directory !== undefined))
+    steps.unshift(['installation', () => install({ withDebian: flags.has('install') })]);
+  return runSteps(steps);
+}
+
+/** @param {string} file */
+function partOf(file) {
+  return Object.values(parts).find(({ directory }) => directory !== undefined && file.startsWith(directory));
+}
+
+/** @param {{ withDebian: boolean }} options */
+async function install({ withDebian }) {
+  const programs = programsOfTier('release');
+  await installPrograms(programs.filter(({ source }) => withDebian || source !== 'Debian'));
+  const missing = missingPrograms(programs);
+  printMissing(missing);
+  if (missing.length > 0) console.log('To install them, run: npm run test:release -- --install');
+  return noTests;
+}
+
+/** @param {readonly string[]} files */
+function runFiles(files) {
+  return vitest('release', files);
+}
+
+/** @param {readonly string[]} files */
+async function withCompatPrograms(files) {
+  return addCounts(await installCompatPrograms(await programsNeededBy(files)), await runFiles(files));
+}
+
+/**
+ * Builds the releases first, so that concurrent test files do not each build them.
+ * @param {readonly string[]} files
+ */
+async function withReleaseBuilds(files) {
+  const code = await run(process.execPath, [await compileTestProgram('faults', 'build-releases')]);
+  return code === 0 ? runFiles(files) : oneFailure;
+}
+
+async function onNewestNode() {
+  const bin = await installNewestNode();
+  const env = { PATH: [bin, process.env['PATH']].join(delimiter) };
+  return runCounted([join(bin, 'node'), 'infra/run.mjs', 'test', 'test/integration/smoke'], env);
+}
+
+async function onKubernetes() {
+  return runCounted([process.execPath, await compileTestProgram('faults'), 'kubernetes', '--only', '1.34']);
+}

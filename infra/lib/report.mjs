@@ -1,0 +1,57 @@
+// Reads the report of a vitest run, which `test/setup/report-writer.ts` writes.
+import { noTests, oneFailure } from './counts.mjs';
+
+/**
+ * @import { CompatMeta } from './compat-table.mjs'
+ * @import { Counts } from './counts.mjs'
+ * @typedef {object} TestResult
+ * @property {string} name
+ * @property {'passed' | 'failed' | 'skipped'} status An expected failure is `skipped`.
+ * @property {string | null} [note] Why the test was skipped, unless its name says so.
+ * @property {{ compat?: CompatMeta }} meta
+ * @typedef {{ path: string, durationMs: number }} FileTime
+ * @typedef {FileTime & { hasFailed: boolean, tests: TestResult[] }} FileResult
+ * @typedef {readonly FileResult[]} Report
+ */
+
+/**
+ * @param {Report | null} report Null if vitest wrote none.
+ * @param {number} exitCode
+ * @returns {Counts}
+ */
+export function countsOfReport(report, exitCode) {
+  if (report === null) return oneFailure;
+  const counts = { ...noTests };
+  for (const { tests, hasFailed } of report) {
+    for (const { status } of tests) counts[status]++;
+    // A file that cannot be loaded has no tests to fail.
+    if (hasFailed && !tests.some(({ status }) => status === 'failed')) counts.failed++;
+  }
+  // An unhandled error, or a filter that matches no test, fails the run although no test failed.
+  const isEmpty = counts.passed + counts.skipped === 0;
+  if (counts.failed === 0 && (exitCode !== 0 || isEmpty)) counts.failed = 1;
+  return counts;
+}
+
+/**
+ * One line for each skipped test.
+ * @param {Report} report
+ */
+export function skippedLines(report) {
+  return report.flatMap(({ path, tests }) =>
+    tests
+      .filter(({ status }) => status === 'skipped')
+      .map(({ name, note }) => `Skipped: ${path} > ${name}${note == null ? '' : ` [${note}]`}`),
+  );
+}
+
+/**
+ * One line for each of the ten slowest files.
+ * @param {readonly FileTime[]} files
+ */
+export function slowestLines(files) {
+  return files
+    .toSorted((a, b) => b.durationMs - a.durationMs)
+    .slice(0, 10)
+    .map(({ path, durationMs }) => `${(durationMs / 1_000).toFixed(0).padStart(5)} s  ${path}`);
+}

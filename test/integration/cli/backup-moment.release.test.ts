@@ -1,0 +1,107 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { KeyValue } from '@skerry/checkers';
+import { connect, type Client } from '@skerry/client';
+import { expect, test } from 'vitest';
+import { until } from '../../../packages/server/src/testing/until.ts';
+import { freeBasePort } from '../../lib/ports.ts';
+import { BackupLoad, loadedValues, partitionCount } from './backup-load.ts';
+import { DevProcess } from './dev-process.ts';
+
+const partitions = ['--partitions', String(partitionCount)];
+
+async function connected(dev: DevProcess, region = 0): Promise<Client> {
+  return connect({ endpoints: [dev.nodes()[region]?.client ?? ''] });
+}
+
+interface Saved {
+  readonly file: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A line of a backup, as far as it matters here. */
+interface Line {
+  readonly skerry?: string;
+  readonly key?: string;
+  readonly value?: string;
+  readonly lease?: string;
+  readonly view?: { readonly type: string; readonly total?: string };
+}
+
+function linesOf({ file }: Saved): Line[] {
+  const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
+  return lines.map((line) => JSON.parse(line) as Line);
+}
+
+/** What no restoration brings back: what hung on a lease would have no holder, and a bounded counter is made by adding to it. */
+function leftOut(saved: Saved): [string, KeyValue][] {
+  return linesOf(saved).flatMap(({ key = '', value, lease, view }): [string, KeyValue][] => {
+    if (lease !== undefined) return [[key, value ?? '']];
+    return view?.type === 'boundedCounter' && view.total === '0' && key.startsWith('load/') ? [[key, 0]] : [];
+  });
+}
+
+test('a backup under load is one moment of each partition, with values of all types, leases and ledger', async () => {
+  await using source = disposable(
+    new DevProcess(await freeBasePort(), ['--regions', '2', '--nodes', '1', ...partitions]),
+  );
+  await using target = disposable(
+    new DevProcess(await freeBasePort(), ['--regions', '1', '--nodes', '1', ...partitions]),
+  );
+  await Promise.all([source.dev.ready(), target.dev.ready()]);
+  const [db, abroad, restored] = await Promise.all([
+    connected(source.dev),
+    connected(source.dev, 1),
+    connected(target.dev),
+  ]);
+  await source.dev.skerry('chaos', 'cut', 'region-1', 'region-2');
+  await Promise.all([db.set('ledger', 'one'), abroad.set('ledger', 'two')]);
+  await source.dev.skerry('chaos', 'heal');
+  await until('the ledger has what lost', async () => (await db.conflicts('')).entries.length === 1, 30_000);
+
+  // Regions tell each other what they understand, partition by partition, once a second.
+  const isUnderstood = async (key: string): Promise<boolean> => {
+    const made = db.boundedCounter(key).add();
+    return made.then(
+      () => true,
+      () => false,
+    );
+  };
+  for (const key of ['a', 'b', 'c', 'd'])
+    await until('bounded counters are understood', () => isUnderstood(`ready/${key}`), 30_000);
+
+  const load = new BackupLoad(db, 6);
+  const save = async (name: string): Promise<Saved> => {
+    const before = load.calls.length;
+    await until('there is something new', () => load.calls.length >= before + 300, 60_000);
+    const file = join(source.dev.folder, name);
+    const from = load.position();
+    expect(await source.dev.skerry('backup', 'save', file)).toMatchObject({ code: 0, err: '' });
+    return { file, from, to: load.position() };
+  };
+  const first = await save('first.jsonl');
+  const second = await save('second.jsonl');
+  await load.stop();
+
+  const restore = async (saved: Saved, ...how: string[]): Promise<Map<string, KeyValue>> => {
+    expect(await target.dev.skerry('backup', 'restore', saved.file, ...how)).toMatchObject({ code: 0, err: '' });
+    return new Map([...(await loadedValues(restored)), ...leftOut(saved)]);
+  };
+  const valuesOfFirst = await restore(first, '--as', 'new');
+  const valuesOfSecond = await restore(second, '--mode', 'rewind', '--yes');
+  const isFine = Array<string>(partitionCount).fill('ok');
+  expect(load.judge(valuesOfFirst, first)).toEqual(isFine);
+  expect(load.judge(valuesOfSecond, second)).toEqual(isFine);
+  expect(linesOf(first).filter(({ skerry }) => skerry === 'conflict')).toHaveLength(1);
+
+  // Torn: texts of the one, all else of the other. Each key has a value that it had.
+  const torn = new Map([...valuesOfSecond].filter(([key]) => !key.startsWith('load/text/')));
+  for (const [key, value] of valuesOfFirst) if (key.startsWith('load/text/')) torn.set(key, value);
+  expect(load.judge(torn, { from: first.from, to: second.to })).toEqual(Array<string>(partitionCount).fill('violated'));
+  await Promise.all([db, abroad, restored].map((each) => each.close()));
+}, 180_000);
+
+function disposable(dev: DevProcess): AsyncDisposable & { readonly dev: DevProcess } {
+  return { dev, [Symbol.asyncDispose]: () => dev.stop() };
+}

@@ -1,0 +1,16 @@
+import { describe, test } from 'vitest';
+import { brokerFaults } from '../../faults/broker-faults.ts';
+import { datacenterOutage } from '../../faults/datacenter-outage/scenario.ts';
+import { lostRegion } from '../../faults/lost-region.ts';
+import { regionStop } from '../../faults/region-stop.ts';
+import { stayHome } from '../../faults/stay-home.ts';
+import { runCheck, runShort } from './run-check.ts';
+
+describe('several regions', () => {
+  test('share round trips, count unconfirmed writes and survive an outage over NATS', (context) =>
+    runShort(context, datacenterOutage, { trials: 1, link: 'nats' }));
+  test('keep their guarantees when the broker fails', (context) => runCheck(context, brokerFaults, 2));
+  test('keep their guarantees when a region is lost or restored', (context) => runCheck(context, lostRegion, 2));
+  test('continue when a region stops', (context) => runCheck(context, regionStop, 1));
+  test('keep clients at home while their region works', (context) => runCheck(context, stayHome, 2));
+});

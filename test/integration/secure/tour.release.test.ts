@@ -1,0 +1,98 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess, entry } from '../cli/dev-process.ts';
+import { repository } from '../packages/project.ts';
+
+/** Runs the commands of docs/tutorial.md and checks their output, in three regions with mutual TLS and access rules. */
+const basePort = await freeBasePort();
+const token = 'the-token-to-begin-with';
+let dev: DevProcess;
+
+beforeAll(async () => {
+  dev = new DevProcess(basePort, ['--nodes', '3,1,1', '--tls'], {
+    SKERRY_BOOTSTRAP_TOKEN: token,
+    SKERRY_TLS_CLIENTS: 'true',
+  });
+  await dev.ready();
+  writeFileSync(join(dev.folder, 'skerry'), `#!/bin/sh\nexec '${process.execPath}' '${entry}' "$@"\n`, { mode: 0o755 });
+  mkdirSync(join(dev.folder, 'docs'));
+  writeFileSync(join(dev.folder, 'docs', 'errors.md'), '# Errors\n');
+  writeFileSync(join(dev.folder, 'some.log'), 'one\ntwo\n');
+}, 90_000);
+
+afterAll(() => dev.stop());
+
+interface Step {
+  readonly commands: readonly string[];
+  /** The exit code that the step's introduction specifies, or 0. */
+  readonly code: number;
+  /** The sample output of all commands, if the step shows any. */
+  readonly output: string | undefined;
+}
+
+/** Each `sh` block of the tutorial, adapted to this cluster's port and number of nodes. */
+function tutorialSteps(): Step[] {
+  const text = readFileSync(join(repository, 'docs', 'tutorial.md'), 'utf8')
+    .replaceAll('ws://127.0.0.1:7210', `wss://127.0.0.1:${basePort + 210}`)
+    .replaceAll('on 9 nodes', 'on 5 nodes');
+  return [...text.matchAll(/(.*?)```sh\n(.*?)```(?:\s*```text\n(.*?)```)?/gs)].map(
+    ([, introduction = '', commands = '', output]) => ({
+      commands: commands.trim().split(/\s*\n\s*/),
+      code: Number(/exits\s+with\s+code\s+(\d)/.exec(introduction)?.[1] ?? 0),
+      output,
+    }),
+  );
+}
+
+/** Matches sample output regardless of spacing. `…` matches any text. */
+function patternOf(output: string): RegExp {
+  const literal = output.trim().replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
+  return new RegExp(`^${literal.replaceAll(/\s+/g, String.raw`\s+`).replaceAll('…', '.*')}\n$`, 's');
+}
+
+async function shell(line: string): Promise<{ code: number | null; out: string; err: string }> {
+  const env = { ...process.env, SKERRY_DATA: dev.folder, SKERRY_ACCESS_TOKEN: token };
+  const child = spawn('sh', ['-c', line], { cwd: dev.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const said = { out: '', err: '' };
+  child.stdout.on('data', (data: Buffer) => (said.out += data.toString()));
+  child.stderr.on('data', (data: Buffer) => (said.err += data.toString()));
+  const [code] = (await once(child, 'close')) as [number | null];
+  return { code, ...said };
+}
+
+test('every command of the tutorial works at the first attempt and prints what the page shows', async () => {
+  const steps = tutorialSteps();
+  expect(steps.flatMap(({ commands }) => commands).length).toBeGreaterThan(25);
+  for (const { commands, code, output } of steps) {
+    let printed = '';
+    for (const line of commands) {
+      const result = await shell(line);
+      expect({ line, ...result }).toMatchObject({ line, code });
+      printed += result.out + result.err;
+    }
+    if (output !== undefined) expect(printed).toMatch(patternOf(output));
+  }
+}, 300_000);
+
+test('so do the commands for status, flags, files, logs, locks and backups', async () => {
+  for (const line of [
+    './skerry status',
+    './skerry region ls',
+    './skerry conflicts ls',
+    './skerry flag enable app/beta',
+    './skerry kv import docs --prefix docs/',
+    './skerry kv export docs-copy --prefix docs/',
+    './skerry log last this-machine some.log',
+    './skerry lock nightly -- tar czf docs.tgz docs-copy',
+    './skerry backup save monday.jsonl',
+    './skerry kv del docs/ --prefix --yes',
+    './skerry backup restore monday.jsonl --mode merge',
+  ]) {
+    expect({ line, ...(await shell(line)) }).toMatchObject({ line, code: 0 });
+  }
+  expect((await shell('./skerry get docs/errors.md')).out).toBe('# Errors\n');
+}, 120_000);
