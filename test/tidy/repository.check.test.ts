@@ -31,7 +31,7 @@ const { comment: _, ...declared } = layersFile;
 const layers: Layers = declared;
 const sources = ['packages', 'test', 'infra'].flatMap((folder) => readFiles(folder, sourceExtensions));
 const documents = [
-  ...readFiles('docs', ['.md']),
+  ...['docs', 'examples', 'packages'].flatMap((directory) => readFiles(directory, ['.md'])),
   ...readdirSync(repositoryRoot)
     .filter((name) => /\.(md|json|yaml|ts)$/.test(name) && name !== 'pnpm-lock.yaml')
     .map(readSource),

@@ -7,27 +7,30 @@ import { contentsOf } from './releases.ts';
 
 describe('server --downgrade', () => {
   // Skipped where the release cannot be built, as in a shallow clone.
-  test.skipIf(whyNoBuilds('0.2') !== null)('accepts an upgraded region, and 0.2 then has all its data', async () => {
-    const bin = await binOf('0.2');
-    const region = await startRegion({ folder: unpack('release-0.2'), settings });
-    const kept = readJson<Kept>('release-0.2', 'kept.json');
-    expect(await missing(region, kept)).toEqual([]);
-    const db = await region.client();
-    await db.set('new/register', 'from 0.3', { message: 'needs history' });
-    await db.boundedCounter('more/stock').take(1);
-    await region.settled();
-    const contents = await contentsOf(db);
-    await region.stop();
-    for (const node of region.nodes) {
-      const before = filesOf(node);
-      expect(await node.downgrade()).toBe(0);
-      expect(node.log).toContain('is ready for version 0.2 and needed no conversion. Version 0.1 cannot open it');
-      expect(filesOf(node)).toEqual(before);
-      node.start({ bin });
-    }
-    await region.ready();
-    await region.settled();
-    for (const node of region.nodes) expect(await contentsOf(await region.pinned(node))).toEqual(contents);
-    expect(await missing(region, kept)).toEqual([]);
-  });
+  test.skipIf(whyNoBuilds('0.2') !== null)(
+    'accepts an upgraded region, and 0.2 then has all its data (skipped without the git history)',
+    async () => {
+      const bin = await binOf('0.2');
+      const region = await startRegion({ folder: unpack('release-0.2'), settings });
+      const kept = readJson<Kept>('release-0.2', 'kept.json');
+      expect(await missing(region, kept)).toEqual([]);
+      const db = await region.client();
+      await db.set('new/register', 'from 0.3', { message: 'needs history' });
+      await db.boundedCounter('more/stock').take(1);
+      await region.settled();
+      const contents = await contentsOf(db);
+      await region.stop();
+      for (const node of region.nodes) {
+        const before = filesOf(node);
+        expect(await node.downgrade()).toBe(0);
+        expect(node.log).toContain('is ready for version 0.2 and needed no conversion. Version 0.1 cannot open it');
+        expect(filesOf(node)).toEqual(before);
+        node.start({ bin });
+      }
+      await region.ready();
+      await region.settled();
+      for (const node of region.nodes) expect(await contentsOf(await region.pinned(node))).toEqual(contents);
+      expect(await missing(region, kept)).toEqual([]);
+    },
+  );
 });

@@ -9,24 +9,27 @@ import { cleanedUp, startRegion } from './regions.ts';
 
 describe('history', () => {
   // Skipped where the release cannot be built, as in a shallow clone.
-  test.skipIf(whyNoBuilds('0.2') !== null)('makes a region reject a node of 0.2, and both logs say why', async () => {
-    const region = await startRegion({ settings: { partitions: 1 } });
-    const db = await region.client();
-    await until('history', async () => (await db.historyStatus()).enabled);
-    await region.settled();
-    const [old, ...others] = region.nodes as [RegionNode, ...RegionNode[]];
-    await old.stop();
-    removeTestDirectory(old.dataFolder);
-    old.start({ bin: await binOf('0.2') });
-    const reason = 'the region uses the feature revisions, which the node lacks: upgrade the node to 0.3';
-    await until('the rejection', () => old.log.includes(reason) && others.some(({ log }) => log.includes(reason)));
-    expect((await db.set('k', 'v')).valid).toBe(true);
-    region.requireNoCrash();
-  });
+  test.skipIf(whyNoBuilds('0.2') !== null)(
+    'makes a region reject a node of 0.2, and both logs say why (skipped without the git history)',
+    async () => {
+      const region = await startRegion({ settings: { partitions: 1 } });
+      const db = await region.client();
+      await until('history', async () => (await db.historyStatus()).enabled);
+      await region.settled();
+      const [old, ...others] = region.nodes as [RegionNode, ...RegionNode[]];
+      await old.stop();
+      removeTestDirectory(old.dataFolder);
+      old.start({ bin: await binOf('0.2') });
+      const reason = 'the region uses the feature revisions, which the node lacks: upgrade the node to 0.3';
+      await until('the rejection', () => old.log.includes(reason) && others.some(({ log }) => log.includes(reason)));
+      expect((await db.set('k', 'v')).valid).toBe(true);
+      region.requireNoCrash();
+    },
+  );
 
   // Skipped where the release cannot be built, as in a shallow clone.
   test.skipIf(whyNoBuilds('0.2') !== null)(
-    'replicates with a region of 0.2, which relays messages and purges',
+    'replicates with a region of 0.2, which relays messages and purges (skipped without the git history)',
     async () => {
       const bin = await binOf('0.2');
       const cluster = cleanedUp(

@@ -8,7 +8,7 @@ import {
 import type { Answer, ClientRequest, KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { OpenRequests } from '../requests.ts';
-import { limitsForInjection } from '../testing/face-harness.ts';
+import { defaultClientLimits } from '../limits.ts';
 import { silentLog } from '../testing/logs.ts';
 import { until } from '../testing/until.ts';
 import { HttpApi } from './face.ts';
@@ -54,7 +54,7 @@ beforeEach(() => {
     version: '1.2.3',
     region: 'north',
     partitionCount: 4,
-    limits: { ...limitsForInjection, httpJsonBytesMax: 4_000 },
+    limits: { ...defaultClientLimits, httpJsonBytesMax: 4_000 },
     valueBytesMax: 1_000,
     rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
     requests,

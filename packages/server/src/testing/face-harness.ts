@@ -5,9 +5,6 @@ import { Origins } from '../origins.ts';
 import { OpenRequests } from '../requests.ts';
 import { silentLog } from './logs.ts';
 
-/** An injected response never stops its timer for `httpUnreadMs`, which would then fire during a later test. */
-export const limitsForInjection: ClientLimits = { ...defaultClientLimits, httpUnreadMs: 24 * 3_600_000 };
-
 /** The HTTP face around a scripted replica, without a socket. */
 export class FaceHarness {
   readonly asked: ClientRequest[] = [];
@@ -41,7 +38,7 @@ export class FaceHarness {
       version: '1.2.3',
       region: 'north',
       partitionCount: 4,
-      limits: { ...limitsForInjection, httpJsonBytesMax: 4_000, ...limits },
+      limits: { ...defaultClientLimits, httpJsonBytesMax: 4_000, ...limits },
       valueBytesMax: 1_000,
       rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
       requests,
