@@ -6,7 +6,8 @@ import { ClusterTime } from './group/cluster-time.ts';
 import { Committed } from './group/committed.ts';
 import { Departure } from './group/departure.ts';
 import { Division } from './group/division.ts';
-import type { PartitionEvents } from './group/events.ts';
+import type { PartitionEvents, PartitionHost } from './group/events.ts';
+import type { RegionState } from './group/region-state.ts';
 import { Gates } from './offline/gates.ts';
 import { raftKeys } from './store/keys.ts';
 import { HeldKeys } from './transactions/held-keys.ts';
@@ -38,6 +39,7 @@ export interface PartitionOptions {
   readonly id: PartitionId;
   readonly turn: Turn;
   readonly clock: HybridClock;
+  readonly host: PartitionHost;
   readonly events: PartitionEvents<Partition>;
 }
 
@@ -64,6 +66,7 @@ export class Partition implements OfflineCore {
   readonly heldKeys: HeldKeys = new HeldKeys(this);
   readonly staleness: Staleness = new Staleness(this);
   readonly turn: Turn;
+  readonly regionState: RegionState;
   readonly clock: HybridClock;
   state: StateMachine;
   leader: NodeId | null = null;
@@ -81,6 +84,7 @@ export class Partition implements OfflineCore {
   readonly #sender: SnapshotSender;
   readonly log: StoredLog;
   readonly #retention: LogRetention;
+  readonly #host: PartitionHost;
   readonly #events: PartitionEvents<Partition>;
   readonly #committed: Committed;
   #generation: number;
@@ -88,10 +92,12 @@ export class Partition implements OfflineCore {
   #snapshotInstalled = false;
   #lastPruneMs = 0;
 
-  constructor({ id, turn, clock, events }: PartitionOptions) {
+  constructor({ id, turn, clock, host, events }: PartitionOptions) {
     this.id = id;
     this.turn = turn;
     this.clock = clock;
+    this.regionState = host.regionState;
+    this.#host = host;
     this.#events = events;
     turn.schedule.add(id);
     this.#committed = new Committed(turn);
@@ -161,6 +167,10 @@ export class Partition implements OfflineCore {
   get canPropose(): boolean {
     if (this.isLeader) return this.#tickedRaft().quorumActive() && isMajorityConnected(this.turn, this.config);
     return this.leader !== null && this.turn.connected.has(this.leader);
+  }
+
+  keepers(least: number): Iterable<NodeId> {
+    return this.#host.keepersOf(this.id, least);
   }
 
   /** Runs `serve` once this node has applied all that was committed when this was called (linearizable read). */
@@ -467,7 +477,7 @@ export class Partition implements OfflineCore {
   /** All that is here goes, but for term and vote. This object is of no use afterwards. */
   clear(): void {
     this.division.restart();
-    this.turn.saveState();
+    this.#host.saveState();
     this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.receiver.stagedGeneration));
     this.log.forget(this.raft.status());
   }
@@ -475,7 +485,7 @@ export class Partition implements OfflineCore {
   /** The staged generation becomes the state, in the batch that also resets the log. */
   #install(snapshot: { readonly index: number; readonly term: number; readonly config: ConfigState }): void {
     const { store } = this.turn;
-    this.turn.saveState();
+    this.#host.saveState();
     // All of it is in the snapshot.
     this.#committed.clear();
     this.#generation = this.receiver.stagedGeneration;
@@ -487,7 +497,7 @@ export class Partition implements OfflineCore {
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
     // In the same batch: a restart must not take the sender's feed for its own.
-    this.turn.saveState();
+    this.#host.saveState();
     this.clock.observe(this.state.header.clock);
     // Or this node, elected next, would count on from where it was itself, and end no lease until it got here.
     this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);

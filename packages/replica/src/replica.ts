@@ -33,7 +33,8 @@ import { Watches } from './reads/watches.ts';
 import { SaveSchedule } from './store/save-schedule.ts';
 import { isVoterFrame } from './regions/link-message.ts';
 import { VotingRegions } from './voters/voting-regions.ts';
-import type { PartitionEvents } from './group/events.ts';
+import type { PartitionEvents, PartitionHost } from './group/events.ts';
+import { RegionState } from './group/region-state.ts';
 import { PeerRequests } from './turn/peer-requests.ts';
 
 /** Longer than it takes a node to notice that its disk is full, which it looks at once a second. */
@@ -46,7 +47,8 @@ const fullHandOverMs = 3_000;
 export class Replica {
   readonly #turn: Turn;
   readonly #clock: HybridClock;
-  readonly #partitions: Partition[];
+  readonly #partitions: Partition[] = [];
+  readonly #host: PartitionHost;
   readonly #quorumless: Quorumless;
   readonly #watches: Watches;
   readonly #keyReads: KeyReads;
@@ -75,24 +77,28 @@ export class Replica {
 
   constructor(options: ReplicaOptions, storage: StorageSource, now: Now) {
     this.#turn = new Turn(options, new StagedStore(storage), now);
-    this.#turn.saveState = () => this.#saveState();
-    this.#turn.clusterMs = () =>
-      Math.max(0, ...this.#partitions.map(({ clusterTime }) => clusterTime.at(this.#turn.now.monoMs)));
+    const saveState = (): void => this.#saveState();
+    this.#host = {
+      regionState: new RegionState(this.#turn, this.#partitions),
+      saveState,
+      keepersOf: (partition, least) => this.#places.keepersOf(partition, least),
+    };
     this.#clock = new HybridClock(options.replica);
     this.#quorumless = new Quorumless(this.#turn, this.#clock);
     this.#saves = new SaveSchedule(options, now.monoMs);
-    this.#partitions = this.#openAll();
-    this.#turn.regionHistory = () => (this.#partitions[0] as Partition).state.header.history;
+    this.#openAll();
     this.#places = new Places(this.#turn, this.#partitions, {
       onAway: (partition) => this.#router.moveAway(partition),
       onHeardOf: (slice) => this.#splits.heardOf(slice),
       onLed: (groups) => this.#gossipMembership.spread(groups),
+      saveState,
     });
     this.#gossipMembership = new GossipMembership(this.#turn, this.#places, () => this.#admin.topologyChanged());
     const placed = { partitions: this.#partitions, places: this.#places };
     this.#splits = new Splits(this.#turn, {
       ...placed,
       open: (id) => this.#open(id),
+      saveState,
       onDue: () => this.#router.updateWatches(),
       onSplit: (half, whole) => this.#onSplit(half, whole),
     });
@@ -111,6 +117,7 @@ export class Replica {
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
     this.#growth = new Growth(this.#turn, { ...placed, admin: this.#admin });
     this.#regions = new RegionDirectory(this.#turn, { ...placed, admin: this.#admin, growth: this.#growth });
+    this.#voters = new VotingRegions(this.#turn, placed);
     this.#router = new RequestRouter(this.#turn, {
       ...placed,
       peerRequests,
@@ -123,25 +130,25 @@ export class Replica {
       admin: this.#admin,
       regions: this.#regions,
       growth: this.#growth,
+      voters: this.#voters,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
       onSeen: (seen) => this.#regions.seenElsewhere(seen),
     });
-    this.#voters = new VotingRegions(this.#turn, { ...placed, path: this.#router });
     this.#admin.membersChanged();
     for (const partition of this.#partitions) partition.replay();
     // Requests may come before the first tick, and what is left here of a partition that has moved away is old.
     this.#places.tick();
   }
 
-  #openAll(): Partition[] {
+  #openAll(): void {
     const { slices, restored, options } = this.#turn;
-    const partitions = Array.from({ length: slices.count }, (_, index) => this.#open(index as PartitionId));
-    if (options.restoredAs === undefined) return partitions;
+    const partitions = this.#partitions;
+    for (let id = 0; id < slices.count; id++) partitions.push(this.#open(id as PartitionId));
+    if (options.restoredAs === undefined) return;
     const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
     const terms = partitions.map(({ raft }) => raft.status().term);
     restored.note(options.restoredAs, logs, terms);
     this.#quorumless.beginAnew();
-    return partitions;
   }
 
   /** A partition as the disk has it, and who hears of what happens in it. */
@@ -174,11 +181,11 @@ export class Replica {
       },
       onTopology: () => this.#admin.topologyChanged(),
     };
-    return new Partition({ id, turn: this.#turn, clock: this.#clock, events });
+    return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events });
   }
 
   #announceHistory(): void {
-    const { generation } = this.#turn.regionHistory();
+    const { generation } = this.#host.regionState.history;
     if (generation !== this.#historyGeneration) this.#turn.schedule.alertAll();
     this.#historyGeneration = generation;
   }
@@ -192,7 +199,7 @@ export class Replica {
   /** A client asks; exactly one answer comes out of a later flush, except for a watch, which gets many. */
   request(handle: RequestHandle, request: ClientRequest, now: Now): void {
     this.#turn.now = now;
-    if (!this.#voters.take(handle, request)) this.#router.request(handle, request);
+    this.#router.request(handle, request);
   }
 
   /**
@@ -211,7 +218,6 @@ export class Replica {
 
   /** The asker is gone: no answer is wanted any more. A write that is under way may still be applied. */
   cancel(handle: RequestHandle): void {
-    this.#voters.cancel(handle);
     this.#router.cancel(handle);
   }
 
@@ -251,13 +257,12 @@ export class Replica {
     this.#turn.now = now;
     this.#turn.connected.add(node);
     this.#turn.featuresOf.set(node, features);
-    this.#turn.historyDefault.peerUp(features);
     this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
     this.#turn.schedule.alertAll();
     for (const partition of this.#partitions) partition.peerUp(node);
     this.#places.peerUp();
     this.#turn.epoch.announce(this.#admin.members);
-    this.#regions.synchronization.peerUp(node, features);
+    this.#regions.synchronization.peerUp(node);
   }
 
   /** It is gone. `reset`: the other side closed or reset it (its process probably ended), rather than a timeout. */
@@ -472,7 +477,7 @@ export class Replica {
     if (this.#saves.isDue(now.monoMs, store, this.#partitions)) this.#saveState();
     const batch = store.takeBatch();
     if (batch !== null) this.#underWay.push({ id: batch.id, sinceMs: now.monoMs });
-    const answers = this.#regions.synchronization.marked(this.#voters.holdBack(this.#router.takeAnswers()));
+    const answers = this.#regions.synchronization.marked(this.#router.takeAnswers());
     const directory = this.#admin.takeDirectory();
     if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
     const messages = this.#turn.takeMessages();
@@ -480,7 +485,7 @@ export class Replica {
     const link = this.#turn.link.take();
     const regions = this.#regions.take();
     schedule.settle(this.#restTicksOf);
-    const effects = { batch, messages, answers, parked: this.#voters.takeParked(), directory, link, regions };
+    const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions };
     return isNothing(effects) ? null : effects;
   }
 
@@ -490,12 +495,7 @@ export class Replica {
    */
   clusterNowMs(now: Now): number {
     this.#turn.now = now;
-    return this.#turn.clusterMs();
-  }
-
-  /** Every member of the region, learners too, supports `feature`, or did when it was last connected. */
-  regionKnows(feature: string): boolean {
-    return this.#turn.regionKnows(feature);
+    return this.#host.regionState.clusterMs();
   }
 
   /** The time since this node applied a consistent write of another node's client in an initial partition, or in any if null. */

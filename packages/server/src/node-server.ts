@@ -89,7 +89,6 @@ export class NodeServer {
         cancel: (handle) => this.#loop?.cancel(handle),
         watchReady: (handle) => this.#loop?.watchReady(handle),
         watchProgress: (handle) => this.#loop?.watchProgress(handle),
-        regionKnows: (feature) => this.#replica?.regionKnows(feature) ?? false,
         msSinceOtherWriter: (partition) => this.#replica?.msSinceOtherWriter(partition) ?? Infinity,
       },
       { access: this.access, partitionCount: config.partitions, limits: config.limits },

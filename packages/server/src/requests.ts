@@ -1,7 +1,6 @@
 import { assertPresent, Latencies, Latency, NumberTable } from '@skerry/base';
 import { parseTicket, partitionOf, partitionOfQueue, queueOf, type RequestMessage } from '@skerry/protocol';
 import {
-  epochFeature,
   type Answer,
   type ClientRequest,
   type NodeAnswer,
@@ -27,8 +26,6 @@ export interface RequestTarget {
   cancel(handle: RequestHandle): void;
   watchReady(handle: RequestHandle): void;
   watchProgress?(handle: RequestHandle): void;
-  /** Every member of the region supports the feature. */
-  regionKnows?(feature: string): boolean;
   /** The time since the node applied a write of another node's client in an initial partition, or in any if null. */
   msSinceOtherWriter?(partition: number | null): number;
 }
@@ -73,7 +70,6 @@ export class OpenRequests {
   readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
   readonly #watches = new WatchRights(
     (watch) => this.#restart(watch),
-    () => this.regionKnows(epochFeature),
   );
   readonly #changes = new OpenChanges();
   /** From the request to its response, by operation. Watches have none. */
@@ -101,11 +97,6 @@ export class OpenRequests {
 
   get queuedCount(): number {
     return this.#queues.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
-  }
-
-  /** True if every member of the region supports the feature. */
-  regionKnows(feature: string): boolean {
-    return this.#target.regionKnows?.(feature) ?? false;
   }
 
   /** Opens a request of a connection. `nowMs` is read once per frame. */

@@ -226,7 +226,7 @@ export class World {
       this.#open.set(handle, { machine, life, asker, over: false });
       this.trace.line(`${machine.name} < #${handle} ${describeRequest(request)}`);
       machine.input(life, () => {
-        const keepsAuthor = (): boolean => machine.replica?.partitionsForTests[0]?.turn.wantsHistory === true;
+        const keepsAuthor = (): boolean => machine.replica?.partitionsForTests[0]?.regionState.wantsHistory === true;
         machine.replica?.request(handle, this.writers?.sign(request, keepsAuthor()) ?? request, machine.now);
       });
     });

@@ -8,7 +8,6 @@ import { traitsToTell } from '../placement/traits.ts';
 import type { DirectoryEntry } from '../turn/replica-api.ts';
 import type { ControlOperation, NodeStatus, MemberSpec } from '@skerry/api';
 import { commandBytes, type Command } from '../state/command.ts';
-import { zonesFeature } from '../state/features.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 import { usableAddresses, addressFields } from '../turn/addresses.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -46,7 +45,6 @@ export class Admin {
     this.#partitions = partitions;
     this.#places = places;
     this.#removal = new Removal(turn, partitions);
-    turn.regionKnows = (feature) => this.#regionKnows(feature);
   }
 
   membersChanged(): void {
@@ -116,17 +114,6 @@ export class Admin {
     return admitted.includes(null) && !announced ? null : replica;
   }
 
-  /** This node is left out, because it asks only about features that it supports. */
-  #regionKnows(feature: string): boolean {
-    const { featuresOf, knownFeatures, options } = this.#turn;
-    const members = new Set(this.#places.hosted.flatMap(({ config }) => membersOf(config)));
-    for (const { node } of this.#directory) members.add(node);
-    members.delete(options.node);
-    return [...members].every(
-      (node) => featuresOf.get(node)?.has(feature) ?? knownFeatures.ofMember(node).includes(feature),
-    );
-  }
-
   /** Nodes that the directory has no more and some group still has. */
   #leaving(): MemberRecord[] {
     if (this.#directory.length === 0) return [];
@@ -141,13 +128,11 @@ export class Admin {
     if (now.monoMs - this.#lastAnnounceMs < retryEveryMs) return;
     this.#lastAnnounceMs = now.monoMs;
     this.#removal.tick(this.#directory);
-    const members = this.#directory.map(({ node }) => node);
-    this.#turn.knownFeatures.noteMembers(members, this.#turn.featuresOf);
     const known = this.#directory.find(({ node }) => node === options.node);
     if (known === undefined || (known.replica !== null && known.replica !== options.replica)) return;
     const { table } = this.#places;
     const traits = table === null ? null : traitsToTell(table, options);
-    if (traits !== null && this.#regionKnows(zonesFeature)) this.propose({ kind: 'memberTraits', traits });
+    if (traits !== null) this.propose({ kind: 'memberTraits', traits });
     const { node, replica, urls } = options;
     if (known.replica !== null && addressFields.every((field) => known[field] === urls[field])) return;
     this.propose({ kind: 'announce', member: { ...known, ...urls, node, replica, announced: true } });

@@ -2,7 +2,7 @@ import type { RegionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame } from '../regions/link-message.ts';
-import { features, featuresLog, splitFeature } from '../state/features.ts';
+import { features, featuresLog, } from '../state/features.ts';
 import { peersOf } from '../state/lock-regions/stored.ts';
 import { numberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
 import type { Asking } from '../turn/asking.ts';
@@ -87,7 +87,7 @@ export class Growth {
   #refusalOf(count: number): Refusal | null {
     const wanted = this.#wanted;
     const { slices } = this.#turn;
-    const { state, links } = this.#first;
+    const { state } = this.#first;
     if (count === wanted) return null;
     if (count < wanted)
       return {
@@ -113,10 +113,10 @@ export class Growth {
       };
     const { connected, options } = this.#turn;
     const isAllUp = this.#parts.admin.members.every(({ node }) => node === options.node || connected.has(node));
-    if (isAllUp && links.agreements.has(splitFeature)) return null;
+    if (isAllUp) return null;
     return {
       code: 'UPGRADE_FIRST',
-      detail: 'a split requires every node in this region to be up, and every node in every region to support splits',
+      detail: 'a split requires every node in this region to be up',
     };
   }
 }

@@ -28,8 +28,6 @@ export function switchHistory(
       code: 'BAD_REQUEST',
       detail: `${frontEnd} serves the etcd or Consul API, which requires history. First restart every such node without etcdPort and consulPort`,
     };
-  if (isEnabled && !turn.mayUseHistory)
-    return { code: 'UPGRADE_FIRST', detail: 'history requires version 0.3 on every node of this region' };
   let reached: Answer | null = null;
   const poll = (): void =>
     status({
@@ -41,7 +39,7 @@ export function switchHistory(
       },
     });
   const act = (): void => {
-    const { generation, isEnabled: now } = turn.regionHistory();
+    const { generation, isEnabled: now } = first.regionState.history;
     const bytesMax = Math.floor(turn.options.limits.historyBytesMax / turn.slices.count);
     if (now !== isEnabled) admin.propose({ kind: 'historySwitch', generation: generation + 1, isEnabled, bytesMax });
   };

@@ -2,9 +2,8 @@ import type { NodeId, RegionId } from '@skerry/base';
 import type { Answer, LockRegionOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { needsOnePartition, type LockRegionCommand } from '../state/commands/lock-regions.ts';
-import { features, featuresOfEveryNode, lockRegionsFeature } from '../state/features.ts';
 import { lockRegionRules } from '../state/lock-regions/status.ts';
-import { frontEndsOf, isLockStateDue, peersOf, readLockState } from '../state/lock-regions/stored.ts';
+import { frontEndsOf, isLockStateDue, readLockState } from '../state/lock-regions/stored.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
@@ -41,7 +40,7 @@ export class LockRegions {
     if (this.#isWriting || now.monoMs - this.#lookedMs < lookEveryMs || !this.#isWhole) return;
     this.#lookedMs = now.monoMs;
     const { canPropose, writes } = this.#first;
-    if (!canPropose || !this.#turn.regionKnows(lockRegionsFeature)) return;
+    if (!canPropose) return;
     const frontEnd = this.#frontEndChange();
     if (frontEnd !== null) this.#upkeep({ kind: 'frontEndSet', id: writes.ownIds.next(), ...frontEnd });
     else if (this.#isStepDue()) this.#upkeep({ kind: 'lockRegionStep', id: writes.ownIds.next() });
@@ -53,11 +52,8 @@ export class LockRegions {
       return null;
     }
     if (!this.#isWhole) return needsOnePartition;
-    const outdated = this.#outdatedRegion();
-    if (outdated !== null)
-      return { code: 'UPGRADE_FIRST', detail: `lock regions require version 0.3 on every node of ${outdated}` };
     // The shared IDs keep no results, so a request gets a session of its own.
-    const id = { client: ownClient(this.#turn), sequence: 1, answeredBelow: 0 };
+    const id = { client: ownClient(this.#first), sequence: 1, answeredBelow: 0 };
     const command = { kind: 'lockRegionSet', id, prefix: operation.prefix, region: operation.region } as const;
     const asker = new OnBehalf(asking.isOpen, (end) => asking.answer(answerOf(end)));
     this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs, asker });
@@ -81,15 +77,6 @@ export class LockRegions {
       this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
         answer(errorAnswer('NO_LEADER', 'the region has no quorum')),
       );
-  }
-
-  /** A region that is known to have a node of 0.2, which could never confirm a rule. A region that has not connected yet may. */
-  #outdatedRegion(): string | null {
-    const { knownFeatures, options } = this.#turn;
-    if (!this.#turn.regionKnows(lockRegionsFeature)) return options.region;
-    const needed = features.indexOf(lockRegionsFeature) + 1;
-    const counts = peersOf(this.#first.state).map((region) => ({ region, count: knownFeatures.ofRegion(region) }));
-    return counts.find(({ count }) => count >= featuresOfEveryNode.length && count < needed)?.region ?? null;
   }
 
   #isStepDue(): boolean {

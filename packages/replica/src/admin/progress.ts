@@ -2,7 +2,6 @@ import type { RegionStatus } from '@skerry/api';
 import type { PartitionId, RegionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import { regionStatusFeature } from '../state/features.ts';
 import type { ProgressMessage, RegionProgress } from '../turn/progress-message.ts';
 import type { Turn } from '../turn/turn.ts';
 
@@ -33,14 +32,14 @@ export class Progress {
   }
 
   tick(): void {
-    const { now, featuresOf } = this.#turn;
+    const { now, connected } = this.#turn;
     if (now.monoMs - this.#reportedMs < reportEveryMs) return;
     this.#reportedMs = now.monoMs;
     for (const { id, isLeader, links, state } of this.#partitions) {
       if (!isLeader || state.header.regions.size === 0 || (id !== 0 && this.#places.table === null)) continue;
       const regions = Array.from(state.header.regions.values(), (record) => links.outbound.progress(record));
       const report = { kind: 'progress', partition: id, isCaughtUp: links.isCaughtUp(), regions } as const;
-      for (const [peer, features] of featuresOf) if (features.has(regionStatusFeature)) this.#turn.send(peer, report);
+      for (const peer of connected) this.#turn.send(peer, report);
     }
   }
 

@@ -60,7 +60,6 @@ export class RegionDirectory {
     this.#leaderAtMs = turn.now.monoMs;
     this.progress = new Progress(turn, { partitions, places });
     this.synchronization = new Synchronization(turn, { partitions, places, progress: this.progress });
-    turn.regionRecords = () => this.#records();
   }
 
   changed(): void {

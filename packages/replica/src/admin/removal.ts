@@ -1,6 +1,5 @@
 import type { Partition } from '../partition.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
-import { regionStatusFeature } from '../state/features.ts';
 import type { Turn } from '../turn/turn.ts';
 
 const tellEveryMs = 500;
@@ -36,12 +35,12 @@ export class Removal {
   }
 
   tick(members: readonly MemberRecord[]): void {
-    const { now, featuresOf } = this.#turn;
+    const { now, connected } = this.#turn;
     if (now.monoMs - this.#toldMs < tellEveryMs || members.length === 0) return;
     this.#toldMs = now.monoMs;
     const { applied } = (this.#partitions[0] as Partition).state;
-    for (const [peer, features] of featuresOf)
-      if (features.has(regionStatusFeature) && !members.some(({ node }) => node === peer))
+    for (const peer of connected)
+      if (!members.some(({ node }) => node === peer))
         this.#turn.send(peer, { kind: 'removed', index: applied });
   }
 }

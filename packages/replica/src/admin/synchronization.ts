@@ -1,7 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import { regionStatusFeature } from '../state/features.ts';
 import { synchronizedKey } from '../store/keys.ts';
 import type { Effects } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -18,7 +17,7 @@ interface SynchronizationParts {
  * Keeps `turn.isSynchronized`. A region that starts empty cannot know whether it is new or was rebuilt, so it is not synchronized until
  * it has caught up with another region, or an operator declares it the first. That never changes back.
  *
- * Each node stores the fact for itself and passes it to its peers. It is no part of the replicated state, so 0.2 never has to read it.
+ * Each node stores the fact for itself and passes it to its peers. It is not part of the replicated state.
  */
 export class Synchronization {
   readonly #turn: Turn;
@@ -36,10 +35,8 @@ export class Synchronization {
     if (stored?.[0] !== Number(turn.isSynchronized)) this.#store();
   }
 
-  peerUp(node: NodeId, features: ReadonlySet<string>): void {
-    // A member that runs 0.2 belongs to a region that is being upgraded.
-    if (!features.has(regionStatusFeature)) this.reported();
-    else if (this.#turn.isSynchronized) this.#turn.send(node, { kind: 'synchronized' });
+  peerUp(node: NodeId): void {
+    if (this.#turn.isSynchronized) this.#turn.send(node, { kind: 'synchronized' });
   }
 
   /** A peer reports that the region is synchronized. */
@@ -66,7 +63,7 @@ export class Synchronization {
     if (this.#turn.epoch.value === 0 && this.#wasRebuilt()) this.#turn.epoch.begin();
     this.#turn.isSynchronized = true;
     this.#store();
-    for (const [node, features] of this.#turn.featuresOf) this.peerUp(node, features);
+    for (const node of this.#turn.connected) this.peerUp(node);
   }
 
   /** Another region has sent a log that this region wrote in an earlier life. */

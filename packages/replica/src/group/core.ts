@@ -6,6 +6,7 @@ import type { Command } from '../state/command.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Slice } from '../state/slice.ts';
+import type { RegionState } from './region-state.ts';
 
 /**
  * What the parts of a partition share: where it stands in its raft group, and the state that it has applied. `partition.ts` makes the
@@ -14,6 +15,7 @@ import type { Slice } from '../state/slice.ts';
 export interface PartitionCore {
   readonly id: PartitionId;
   readonly turn: Turn;
+  readonly regionState: RegionState;
   readonly clock: HybridClock;
   readonly clusterTime: ClusterTime;
   readonly raft: Raft;

@@ -1,4 +1,6 @@
+import type { NodeId, PartitionId } from '@skerry/base';
 import type { AppliedBatch } from '../state/state-machine.ts';
+import type { RegionState } from './region-state.ts';
 
 /** What a partition tells its replica. */
 export interface PartitionEvents<Partition> {
@@ -12,4 +14,16 @@ export interface PartitionEvents<Partition> {
   onLetGo(partition: Partition): void;
   /** Leader or members changed. */
   onTopology(partition: Partition): void;
+}
+
+/** What a partition needs of the whole node. */
+export interface PartitionHost {
+  readonly regionState: RegionState;
+  /**
+   * Moves the applied state of all partitions into the next batch. They share the deferred writes, and those of one partition would be
+   * applied twice after a crash if they were saved without its applied index.
+   */
+  saveState(): void;
+  /** See `Places.keepersOf`. */
+  keepersOf(partition: PartitionId, least: number): Iterable<NodeId>;
 }

@@ -332,7 +332,7 @@ export class Promotions {
     const isPromoting = !all && canPropose && now - this.#progressMs < pushAgainMs;
     if (isPromoting && this.#copyWaits.size === 0) return;
     const copies = this.#copyWaits.size === 0 ? 0 : this.#copiesMax;
-    for (const peer of turn.keepersOf(id, canPropose ? copies : Math.max(copies, copiesUnpromoted))) {
+    for (const peer of this.#partition.keepers(canPropose ? copies : Math.max(copies, copiesUnpromoted))) {
       const pushed = this.#pushed.get(peer) ?? { sentMs: new Map<Held, number>(), bytes: 0 };
       this.#pushed.set(peer, pushed);
       const writes: PendingWrite[] = [];

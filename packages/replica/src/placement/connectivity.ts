@@ -1,6 +1,5 @@
 import type { NodeId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
-import { unreachedFeature } from '../state/features.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { Turn } from '../turn/turn.ts';
 
@@ -65,8 +64,7 @@ export class Connectivity {
   }
 
   #report(to: NodeId): void {
-    if (this.#turn.featuresOf.get(to)?.has(unreachedFeature) === true)
-      this.#turn.send(to, { kind: 'unreached', members: this.#unreached });
+    this.#turn.send(to, { kind: 'unreached', members: this.#unreached });
   }
 
   #handOver(): void {

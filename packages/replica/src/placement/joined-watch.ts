@@ -218,7 +218,7 @@ export class JoinedWatch {
     return partitions.every((id) => this.#positions[id] !== null);
   }
 
-  /** Sources get no epoch: this node has checked it, and a 0.2 node would reject it. */
+  /** Sources get no epoch, because this node has checked it. */
   #bareCursor(): string {
     const { options, slices } = this.#context.turn;
     return formatCursor(options.region, this.#positions, slices);

@@ -45,7 +45,7 @@ export class Mover {
 
   tick(members: readonly MemberRecord[]): void {
     const [first] = this.#partitions;
-    const { now, options, regionKnows } = this.#turn;
+    const { now, options } = this.#turn;
     if (first?.isLeader !== true) {
       this.#awaySinceMs.clear();
       return;
@@ -56,7 +56,7 @@ export class Mover {
     this.#noteAway(members);
     const { table } = this.#places;
     const commands =
-      table === null ? (regionKnows('placement') ? this.#begin(members) : []) : this.#next(table, members);
+      table === null ? this.#begin(members) : this.#next(table, members);
     if (commands.length > 0) first.proposals.proposeTogether(commands);
   }
 

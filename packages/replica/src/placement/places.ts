@@ -24,6 +24,8 @@ interface PlacesEvents {
   onHeardOf(slice: Slice): void;
   /** Something has changed of the groups that this node leads. */
   onLed(groups: readonly GroupFacts[]): void;
+  /** See `PartitionHost`. */
+  saveState(): void;
 }
 
 const lookEveryMs = 50;
@@ -60,8 +62,6 @@ export class Places {
     this.#turn = turn;
     this.#partitions = partitions;
     this.#events = events;
-    turn.keepersOf = (partition, least) =>
-      this.#table === null || partition === 0 ? turn.connected : this.#keepersOf(partition, least);
   }
 
   /** null: every member holds everything. */
@@ -134,9 +134,13 @@ export class Places {
     return denied === undefined ? holders : holders.filter((node) => !denied.has(node));
   }
 
-  /** The reachable replicas, and the next members on the ring as hint nodes until there are `least`, this node included. */
-  #keepersOf(partition: PartitionId, least: number): NodeId[] {
-    const { options, slices } = this.#turn;
+  /**
+   * The peers that keep copies of the partition's quorum-less writes: the reachable replicas, and the next members on the ring as hint
+   * nodes until there are `least`, this node included.
+   */
+  keepersOf(partition: PartitionId, least: number): Iterable<NodeId> {
+    const { options, slices, connected } = this.#turn;
+    if (this.#table === null || partition === 0) return connected;
     const isPeer = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node);
     const replicas = this.#holdersOf(partition).filter(isPeer);
     if (replicas.length + 1 >= least) return replicas;
@@ -231,7 +235,7 @@ export class Places {
     }
     if (!this.#away.has(id)) {
       // After a restart the node has to know it: from now on others write for it, and its own copy gets old.
-      if (isLeaving) this.#turn.saveState();
+      if (isLeaving) this.#events.saveState();
       this.#away.add(id);
       this.#events.onAway(id);
     }

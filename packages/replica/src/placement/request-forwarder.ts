@@ -3,7 +3,6 @@ import { parseReceipt, ticketText, type After, type Answer, type Causality, type
 import { isHistoryQuery, mergeQuery, timedOutQuery } from '../reads/history-pages.ts';
 import { timedOutLeases } from '../reads/lease-reads.ts';
 import { mergeAnswers, timedOutList } from '../reads/merge.ts';
-import { afterFeature } from '../state/features.ts';
 import { ownReceipt } from '../state/names.ts';
 import { isSeenIn, partIn } from '../state/regions/seen-in.ts';
 import { meant, rankOf, shown } from '../state/slice.ts';
@@ -12,7 +11,7 @@ import type { Turn } from '../turn/turn.ts';
 import { behindOf, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
-import { afterOf, consistentKeysOf, isKeyRead, isLocalWrite, shortened, placeholderKey } from './scope.ts';
+import { afterOf, consistentKeysOf, isKeyRead, isLocalWrite, shortened, } from './scope.ts';
 import type { SubRequestServer, SubRequest } from './sub-requests.ts';
 
 const tryAgainMs = 25;
@@ -235,7 +234,7 @@ export class RequestForwarder {
   #attempt(one: Attempt): void {
     const { to, partitions, asking, mayBeDone, progress } = one;
     if (!asking.isOpen()) return;
-    const { now, options, featuresOf, slices } = this.#turn;
+    const { now } = this.#turn;
     const left = retried(this.#left(one), mayBeDone);
     const onAnswer = (answer: Answer): void => {
       // An earlier attempt, or this node, may have accepted the write, so a refusal is not definite.
@@ -257,17 +256,13 @@ export class RequestForwarder {
       return;
     }
     const [first = 0 as PartitionId] = partitions;
-    const isOld = to !== options.node && featuresOf.get(to)?.has(afterFeature) !== true;
-    const { request, isUnchecked } = isOld
-      ? forOldReplica(left, first % slices.roots)
-      : { request: left, isUnchecked: false };
     progress.isSent = true;
     this.#parts.subRequests.send({
       to,
       partitions,
-      request,
+      request: left,
       givenUp: one.givenUp,
-      onAnswer: (answer) => onAnswer(isUnchecked ? behindOf(answer) : answer),
+      onAnswer,
       onEnd: (isDone) => {
         if (!isDone && partitions.length === 1) this.#parts.places.denied(first, to);
         this.#retry({ ...one, mayBeDone: mayBeDone || isDone, givenUp: one.givenUp + Number(isDone) });
@@ -293,23 +288,6 @@ export class RequestForwarder {
     if (dot !== undefined && id !== undefined) this.#dots.set(id, [...(this.#dots.get(id) ?? []), dot].slice(-dotsMax));
     asking.answer(answer);
   }
-}
-
-/**
- * Translates a sub-request for a replica of 0.2, which waits only before a key read, until the read's deadline. While the region has such
- * a replica, the wait stage sends it a separate wait before any other operation. `isUnchecked` is set if a node was downgraded in between.
- */
-function forOldReplica(request: SubRequest, root: number): { request: SubRequest; isUnchecked: boolean } {
-  const { after: given, waitOnly, ...rest } = request;
-  const after = afterOf(request, root);
-  if (after === null || (given !== undefined && 'positions' in given)) return { request, isUnchecked: false };
-  const operation =
-    waitOnly === true ? ({ kind: 'get', key: placeholderKey, consistent: false } as const) : rest.operation;
-  if (!isKeyRead(operation) || operation.consistent) return { request: rest, isUnchecked: true };
-  const { positions = [], dots = [] } = after.partitions.find(({ partition }) => partition === root) ?? {};
-  const limitMs = Math.min(rest.timeoutMs ?? Infinity, after.waitMs ?? Infinity);
-  const timeoutMs = limitMs === Infinity ? null : limitMs;
-  return { request: { operation, timeoutMs, after: { positions, dots } }, isUnchecked: false };
 }
 
 function retried(request: SubRequest, mayBeDone: boolean): SubRequest {

@@ -14,6 +14,8 @@ interface SplitsParts {
   readonly partitions: Partition[];
   readonly places: Places;
   readonly open: (id: PartitionId) => Partition;
+  /** See `PartitionHost`. */
+  readonly saveState: () => void;
   /** A partition is about to split. */
   readonly onDue: () => void;
   /** Requests go to `half` from now on, where their keys do. */
@@ -63,7 +65,7 @@ export class Splits {
       if (!division.isDue) continue;
       do division.step();
       while (!division.isCopied && division.canGoOn && this.#turn.hasTime() && !this.#hasMuchToSave);
-      if (this.#hasMuchToSave) this.#turn.saveState();
+      if (this.#hasMuchToSave) this.#parts.saveState();
       if (division.isCopied) this.#divide(whole);
     }
   }
@@ -117,7 +119,7 @@ export class Splits {
     const half = open(id);
     partitions[id] = half;
     half.pending.inherit(whole.pending);
-    this.#turn.saveState();
+    this.#parts.saveState();
     places.inherit(half, whole.id);
     onSplit(half, whole.id);
     return half;

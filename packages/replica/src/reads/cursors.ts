@@ -1,5 +1,4 @@
 import type { RegionId } from '@skerry/base';
-import { epochFeature } from '../state/features.ts';
 import { parentOf, splitFactorMax } from '../state/slice.ts';
 import type { Slices } from '../turn/slices.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -20,10 +19,10 @@ export function formatCursor(region: RegionId, positions: Readonly<CursorPositio
   return ofHalves.length === 0 ? ofRoots : `${ofRoots}_${ofHalves.join('.')}`;
 }
 
-/** Appends `@EPOCH` in a region that was recovered. While a member cannot parse that, the cursor resumes with a reset instead. */
+/** Appends `@EPOCH` in a region that was recovered. */
 export function withEpoch(cursor: string, turn: Turn): string {
   const { value } = turn.epoch;
-  return value === 0 || !turn.regionKnows(epochFeature) ? cursor : `${cursor}@${value.toString(36)}`;
+  return value === 0 ? cursor : `${cursor}@${value.toString(36)}`;
 }
 
 /** The cursor's indices may name entries that a recovery has replaced. */

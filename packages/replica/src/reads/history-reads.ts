@@ -6,7 +6,7 @@ import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
-import { answerQuery, historyDisabled } from './history-queries.ts';
+import { answerQuery, } from './history-queries.ts';
 import { readInterval, readKey, whenReadable, whenWithoutQuorum, type Held } from './interval-reads.ts';
 import { whenLinearized } from './lists.ts';
 import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
@@ -52,10 +52,9 @@ export class HistoryReads {
       return asking.answer(
         errorAnswer('BAD_REQUEST', 'each partition counts its own revisions, so read a prefix at a time instead'),
       );
-    if (!turn.mayUseHistory && operation.kind !== 'historyStatus') return asking.answer(historyDisabled);
     const begin = (): void => this.#jobs.push({ steps: this.#answer(operation, scope), asking, held: { bytes: 0 } });
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
-    if (!turn.mayUseHistory || (operation.kind !== 'historyStatus' && !operation.consistent)) return begin();
+    if (operation.kind !== 'historyStatus' && !operation.consistent) return begin();
     const partitions = scope.map((id) => this.#partitions[id] as Partition);
     const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
     whenLinearized(partitions, keys, { run: begin, isOpen: asking.isOpen });
@@ -82,13 +81,13 @@ export class HistoryReads {
 
   #select(operation: RangeOperation, { timeoutMs, asking }: Call): void {
     const turn = this.#turn;
-    whenHistoryBegun(turn, asking.isOpen, () => this.#beginSelect(operation, asking));
+    whenHistoryBegun(this.#partitions[0] as Partition, asking.isOpen, () => this.#beginSelect(operation, asking));
     if (timeoutMs !== null && asking.isOpen())
       turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
   }
 
   #beginSelect(operation: RangeOperation, asking: Asking): void {
-    const refusal = refusalOfRevisions(this.#turn);
+    const refusal = refusalOfRevisions(this.#partitions[0] as Partition);
     if (refusal !== null) return asking.answer(refusal);
     let hasBegun = false;
     const begin = (isLocal: boolean): void => {

@@ -93,7 +93,7 @@ export class KeyReads {
     };
     const ask = this.#peerRequests.add({ onResponse });
     this.#peerRequests.repeat(ask, asking.isOpen, () => {
-      for (const peer of this.#turn.keepersOf(id, r))
+      for (const peer of (this.#partitions[id] as Partition).keepers(r))
         if (!heard.has(peer)) this.#turn.send(peer, { kind: 'viewAsk', partition: id, ask, key });
     });
   }

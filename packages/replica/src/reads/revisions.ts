@@ -1,5 +1,5 @@
 import type { ClientRequest } from '@skerry/api';
-import type { Turn } from '../turn/turn.ts';
+import type { PartitionCore } from '../group/core.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { historyDisabled } from './history-queries.ts';
 
@@ -16,17 +16,18 @@ export const severalCounters = {
 } as const;
 
 /** Why the region cannot serve such an operation; null: it can, once its history has begun. */
-export function refusalOfRevisions(turn: Turn): (Refusal & { readonly kind: 'error' }) | null {
+export function refusalOfRevisions({ turn, regionState }: PartitionCore): (Refusal & { readonly kind: 'error' }) | null {
   if (turn.slices.count > 1) return severalCounters;
-  return turn.wantsHistory || (turn.mayUseHistory && turn.options.hasFrontEnd === true) ? null : historyDisabled;
+  return regionState.wantsHistory || turn.options.hasFrontEnd === true ? null : historyDisabled;
 }
 
 const historyPollMs = 20;
 
 /** Runs `run` once this node has applied the start of the history. A front end can be called before that, as in a new region. */
-export function whenHistoryBegun(turn: Turn, isOpen: () => boolean, run: () => void): void {
-  if (turn.regionHistory().isEnabled || refusalOfRevisions(turn) !== null) return run();
+export function whenHistoryBegun(first: PartitionCore, isOpen: () => boolean, run: () => void): void {
+  const { turn, regionState } = first;
+  if (regionState.history.isEnabled || refusalOfRevisions(first) !== null) return run();
   turn.at(turn.now.monoMs + historyPollMs, () => {
-    if (isOpen()) whenHistoryBegun(turn, isOpen, run);
+    if (isOpen()) whenHistoryBegun(first, isOpen, run);
   });
 }

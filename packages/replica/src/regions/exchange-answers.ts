@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import { isTombstone, partOf, valueDigest, type Digest } from '@skerry/crdt';
+import { isTombstone, valueDigest, type Digest } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { encoded, keyValue } from '../state/record.ts';
 import { userRange } from '../state/stored.ts';
@@ -27,15 +27,12 @@ interface Told {
 export class ExchangeAnswers {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  readonly #readsFlags: (region: RegionId) => boolean;
   readonly #told: Map<RegionId, Told> = new Map();
 
   constructor(
     partition: PartitionCore,
     send: (to: RegionId, message: LinkMessage) => void,
-    readsFlags: (region: RegionId) => boolean,
   ) {
-    this.#readsFlags = readsFlags;
     this.#partition = partition;
     this.#send = send;
   }
@@ -98,8 +95,6 @@ export class ExchangeAnswers {
     let bytes = 0;
     for (const key of message.keys) {
       const record = state.read(key);
-      // A 0.2 region that was added, or returned, after flags came into use would commit this value and fail to apply it.
-      if (partOf(record?.value ?? null, 'register')?.flags !== undefined && !this.#readsFlags(from)) return;
       const value = record === null ? null : encoded(keyValue, record.value, 256);
       values.push({ key, value });
       bytes += key.length + (value?.length ?? 0);

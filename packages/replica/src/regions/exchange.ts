@@ -52,8 +52,6 @@ interface Running {
 interface ExchangeParts {
   readonly send: (to: RegionId, message: LinkMessage) => void;
   readonly logReceiver: LogReceiver;
-  /** True if the region understands `purgesAsk`. */
-  readonly hasPurges: (region: RegionId) => boolean;
   readonly onAdopted: () => void;
 }
 
@@ -69,15 +67,13 @@ interface ExchangeParts {
 export class Exchange {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  readonly #hasPurges: (region: RegionId) => boolean;
   readonly #onAdopted: () => void;
   readonly #logReceiver: LogReceiver;
   #running: Running | null = null;
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, { send, logReceiver, hasPurges, onAdopted }: ExchangeParts) {
-    this.#hasPurges = hasPurges;
+  constructor(partition: PartitionCore, { send, logReceiver, onAdopted }: ExchangeParts) {
     this.#logReceiver = logReceiver;
     this.#partition = partition;
     this.#send = send;
@@ -197,7 +193,7 @@ export class Exchange {
     running.buckets = state.values.digests.differing(sums);
     if (running.buckets === null) return this.clear();
     // The purges come after the digests, so they include those of every log entry that the exchange skips.
-    if (state.header.history.isEnabled && this.#hasPurges(running.with)) running.purgesAfter = '';
+    if (state.header.history.isEnabled) running.purgesAfter = '';
     this.#goOn(running);
   }
 

@@ -65,7 +65,7 @@ interface OfRound {
   readonly version: number;
 }
 
-/** The messages of `voters/`. They are sent only to regions that announce `votersFeature`. */
+/** The messages of `voters/`. */
 export type VoterMessage =
   | { readonly kind: 'voters'; readonly record: VoterRecord }
   /** Requests a report as soon as the partition has reached `after`. */
@@ -105,7 +105,7 @@ export type LinkMessage =
   | { readonly kind: 'back'; readonly evictedAt: Stamp }
   /** The receiver told of this log, and is known to have begun another one since. */
   | { readonly kind: 'ended'; readonly origin: ReplicaId }
-  /** Only for regions that announce `regionStatusFeature`. `sentMs` is a reading of the asking node's monotonic clock. */
+  /** `sentMs` is a reading of the asking node's monotonic clock. */
   | { readonly kind: 'clockAsk'; readonly asker: ReplicaId; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly asker: ReplicaId; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'digestsAsk'; readonly exchange: number }
@@ -120,7 +120,7 @@ export type LinkMessage =
       /** No tombstone above this stamp was dropped there. */
       readonly collected: Stamp;
     }
-  /** Only for regions that announce `revisionsFeature`. An empty page of purges is the last. */
+  /** An empty page of purges is the last. */
   | { readonly kind: 'purgesAsk'; readonly exchange: number; readonly after: string }
   | {
       readonly kind: 'purges';
@@ -158,7 +158,7 @@ const ofRound = { node, round: count, purpose: oneOf('purpose of a round', round
 const logPositions = list(record<LogPosition>({ origin: replica, region, applied: count, received: count }));
 const voterCodes = { first: 16, last: 18 } as const;
 
-/** A field that only 0.1 acted on. The decoder of 0.2 still expects its bytes, so it is written as a constant and skipped when read. */
+/** A field that only 0.1 acted on. Later releases still expect its bytes, so it is written as a constant and skipped when read. */
 function reserved<T>(field: Field<T>, constant: T): Field<void> {
   return { write: (w) => field.write(w, constant), read: (r) => void field.read(r) };
 }

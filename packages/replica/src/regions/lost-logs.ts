@@ -17,10 +17,10 @@ const endingCodes: ReadonlySet<number | undefined> = new Set(
 );
 
 /**
- * True if the leader must propose `safeEviction` before this command. Version 0.2 cannot apply that, so a partition switches only when
+ * True if the leader must propose `safeEviction` before this command. That rules out a downgrade to 0.2, so a partition switches only when
  * the earlier rule could show half a transaction or drop the share of a bounded counter.
  */
-export function needsSafeEviction({ state, turn }: PartitionCore, bytes: Uint8Array): boolean {
+export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): boolean {
   const { header, regions } = state;
   if (!endingCodes.has(bytes[0]) || header.features.has(safeEvictionFeature)) return false;
   const command = decodeCommand(new ByteReader(bytes));
@@ -34,7 +34,7 @@ export function needsSafeEviction({ state, turn }: PartitionCore, bytes: Uint8Ar
     isNeeded = command.entries
       .map((entry) => decodeRegionEntry(entry))
       .some(({ whole, effects }) => whole !== undefined || effects.some(({ op }) => op.body.type === 'boundedCounter'));
-  return isNeeded && turn.regionKnows(safeEvictionFeature);
+  return isNeeded;
 }
 
 function isAtStake(used: ReadonlySet<string>): boolean {
@@ -68,7 +68,7 @@ export class LostLogs {
     // A region can also have been evicted before the upgrade.
     const isSwitchDue =
       !header.features.has(safeEvictionFeature) && regions.out().length > 0 && isAtStake(header.features);
-    if (isSwitchDue && turn.regionKnows(safeEvictionFeature)) proposals.proposeOwn({ kind: 'safeEviction' });
+    if (isSwitchDue) proposals.proposeOwn({ kind: 'safeEviction' });
     if (turn.slices.count === 1) return;
     const known = { header, region: regions.own };
     for (const [origin, { region }] of header.origins) {

@@ -1,9 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import { regionStatusFeature } from '../state/features.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { RegionProgress } from '../turn/progress-message.ts';
-import type { Agreements } from './agreements.ts';
 import { ClockOffsets } from './clock-offsets.ts';
 import { CommitTimes } from './commit-times.ts';
 import type { Heard } from './heard.ts';
@@ -11,7 +9,6 @@ import type { LinkMessage } from './link-message.ts';
 
 interface OutboundParts {
   readonly heard: Heard;
-  readonly agreements: Agreements;
   readonly send: (to: RegionId, message: LinkMessage) => void;
 }
 
@@ -38,7 +35,7 @@ export class Outbound {
     const { monoMs } = turn.now;
     for (const region of state.header.regions.keys()) {
       const isDue = monoMs - (this.#askedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
-      if (!isDue || !this.#parts.agreements.regionHas(region, regionStatusFeature)) continue;
+      if (!isDue) continue;
       this.#askedMs.set(region, monoMs);
       this.#parts.send(region, { kind: 'clockAsk', asker: turn.options.replica, sentMs: Math.floor(monoMs) });
     }

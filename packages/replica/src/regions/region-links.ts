@@ -11,7 +11,7 @@ import { Agreements } from './agreements.ts';
 import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
 import { Exchange } from './exchange.ts';
-import { featuresLog, flagsFeature, revisionsFeature } from '../state/features.ts';
+import { featuresLog, } from '../state/features.ts';
 import { Heard } from './heard.ts';
 import { LogReceiver } from './log-receiver.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
@@ -65,13 +65,12 @@ export class RegionLinks {
     this.exchange = new Exchange(partition, {
       send,
       logReceiver: this.logReceiver,
-      hasPurges: (region) => this.agreements.regionHas(region, revisionsFeature),
       onAdopted: () => this.#differing.clear(),
     });
-    this.#answers = new ExchangeAnswers(partition, send, (region) => this.agreements.regionHas(region, flagsFeature));
+    this.#answers = new ExchangeAnswers(partition, send);
     this.#logSender = new LogSender(partition, send);
     this.agreements = new Agreements(partition, send);
-    this.outbound = new Outbound(partition, { heard: this.heard, agreements: this.agreements, send });
+    this.outbound = new Outbound(partition, { heard: this.heard, send });
     this.#lostLogs = new LostLogs(partition, this.heard, send);
     this.#returns = new Returns(partition, this.agreements, send);
   }
@@ -397,11 +396,11 @@ export class RegionLinks {
 
   /** Brings this partition's regions in line with partition 0's, and that with the configuration. */
   #reconcile(): void {
-    const { state, id, proposals, turn } = this.#partition;
+    const { state, id, proposals, regionState } = this.#partition;
     const { regions } = state.header;
     if (isSwitchDue(this.#partition)) proposals.proposeOwn({ kind: 'goByNames' });
     if (id === 0) return this.#addConfigured();
-    for (const { region, urls, evicted, changedAt } of turn.regionRecords().values()) {
+    for (const { region, urls, evicted, changedAt } of regionState.regions.values()) {
       const known = regions.get(region);
       if (known === undefined || compareStamps(changedAt, known.changedAt) > 0)
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted, changedAt });

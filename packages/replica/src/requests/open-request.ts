@@ -1,5 +1,5 @@
 import type { PartitionId } from '@skerry/base';
-import type { Answer } from '@skerry/api';
+import type { Answer, ClientRequest, RegionCount } from '@skerry/api';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
@@ -9,6 +9,13 @@ export interface RequestTable {
   readonly nowMs: () => number;
   readonly finish: (open: OpenRequest, answer: Answer) => void;
   readonly writeAnswer: (open: OpenRequest, end: WriteEnd) => Answer;
+}
+
+/** The part of a request that concerns other regions. */
+export interface RegionCall {
+  /** As the client sent it. */
+  readonly operation: ClientRequest['operation'];
+  readonly regions: RegionCount;
 }
 
 /** The node's one record of a request, from its arrival to its response. */
@@ -21,7 +28,9 @@ export class OpenRequest implements Asker {
   readonly sinceMs: number;
   /** False once it has been answered or cancelled. */
   open = true;
-  stage: 'wait' | 'serve' | 'forward' = 'serve';
+  stage: 'regions' | 'wait' | 'serve' | 'forward' = 'serve';
+  /** Null unless the request has `regions`, which `request` then lacks. */
+  regionCall: RegionCall | null = null;
   /** The wait stage timed out. */
   behind = false;
   readonly #table: RequestTable;

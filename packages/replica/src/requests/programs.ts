@@ -5,24 +5,17 @@ import { consistentKeysOf } from '../placement/scope.ts';
 import { whenLinearized } from '../reads/lists.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import { readProgram, severalPartitions, withoutHistory } from '../state/commands/program.ts';
-import { flagsFeature } from '../state/features.ts';
-import { scans, setsFlags } from '../state/program/shape.ts';
+import { scans, } from '../state/program/shape.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { withNote } from '../writes/to-command.ts';
 import type { OpenRequest } from './open-request.ts';
 
-const upgradeFirst: Refusal = {
-  code: 'UPGRADE_FIRST',
-  detail: 'this operation is unavailable until every node of the region is known to support revisions',
-};
-
 /** Why the region cannot run programs; null if it can. Only the log knows whether a retry took effect before a split. */
 function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
   const isRetry = id?.retry === true;
-  if (turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry)) return severalPartitions;
-  return turn.mayUseHistory ? null : upgradeFirst;
+  return turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry) ? severalPartitions : null;
 }
 
 /**
@@ -71,12 +64,8 @@ export class Programs {
     if (id === undefined)
       return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
     // The command would keep a region that never had history from going back to 0.2. Otherwise the log decides, since this node may lag.
-    if (this.#turn.regionHistory().generation === 0 && !this.#turn.wantsHistory && !id.retry) return withoutHistory;
-    if (setsFlags(steps) && !partition.links.agreements.has(flagsFeature))
-      return {
-        code: 'UPGRADE_FIRST',
-        detail: 'flags are unavailable until every node of every region is known to run version 0.3',
-      };
+    const { history, wantsHistory } = partition.regionState;
+    if (history.generation === 0 && !wantsHistory && !id.retry) return withoutHistory;
     if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };
     const keys = consistentKeysOf(operation);
     partition.writes.submit({

@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
 import type { Places } from '../placement/places.ts';
 import { scopeOf } from '../placement/scope.ts';
-import { isHistoryQuery } from '../reads/history-pages.ts';
 import { needsOneCounter } from '../reads/revisions.ts';
 import type { Turn } from '../turn/turn.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
@@ -15,13 +15,11 @@ import type { OpenRequest } from './open-request.ts';
 export type Route = 'serve' | 'forward' | 'family';
 
 /** The route stage. A sub-request is never forwarded again: its sender chose this node. */
-export function routeOf(open: OpenRequest, turn: Turn, places: Places): Route {
+export function routeOf(open: OpenRequest, { turn, regionState }: PartitionCore, places: Places): Route {
   if (open.partitions !== null || (places.awayCount === 0 && !turn.slices.isSplit)) return 'serve';
-  // A node of an earlier version would not understand the request, and no partition of its region has a history.
-  if (isHistoryQuery(open.request.operation) && !turn.mayUseHistory) return 'serve';
   // These need a region with one partition, and the serve stage refuses them in any other.
   if (needsOneCounter(open.request.operation)) return 'serve';
-  if (open.request.operation.kind === 'purge' && turn.regionHistory().generation === 0) return 'serve';
+  if (open.request.operation.kind === 'purge' && regionState.history.generation === 0) return 'serve';
   if (refusalOfKeyless(open.request.operation, turn) !== null) return 'serve';
   const scope = scopeOf(open.request.operation, turn);
   // During a split some partition numbers are unused. They count as absent, so that only the existing ones are read.

@@ -1,5 +1,6 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
 import type { Answer, ChangesOperation, ClientRequest } from '@skerry/api';
+import type { Partition } from '../partition.ts';
 import { Families, isFamilyPart } from '../placement/families.ts';
 import { JoinedWatch } from '../placement/joined-watch.ts';
 import type { Places } from '../placement/places.ts';
@@ -10,12 +11,13 @@ import { parseCursor } from '../reads/cursors.ts';
 import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { PeerRequests } from '../turn/peer-requests.ts';
-import type { RequestHandle } from '../turn/replica-api.ts';
+import type { Effects, RequestHandle } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
-import { refusalOf } from '../turn/validate.ts';
+import { refusalOf, type Refusal } from '../turn/validate.ts';
 import { behindOf, readAnswer } from '../writes/answers.ts';
 import { LaggingWatches } from './lagging-watches.ts';
 import { OpenRequest, type RequestTable } from './open-request.ts';
+import { regionCallOf, RegionStage } from './region-stage.ts';
 import { partitionsOf, routeOf, type Route } from './route.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { ShownHere } from './shown-here.ts';
@@ -31,7 +33,7 @@ export interface RequestRouterParts extends ServeParts, Pick<SubRequestServer, '
   readonly peerRequests: PeerRequests;
 }
 
-/** Holds the node's table of open requests, and takes each request through the route, wait and serve stages. */
+/** Holds the node's table of open requests, and takes each request through the region, route, wait and serve stages. */
 export class RequestRouter {
   readonly subRequests: SubRequests;
   readonly #turn: Turn;
@@ -39,6 +41,9 @@ export class RequestRouter {
   readonly #table: RequestTable;
   /** Requests of clients and sub-requests of nodes. A watch is in here only until it has started. */
   readonly #open: NumberTable<OpenRequest> = new NumberTable();
+  /** How many of these wait for other regions. */
+  #parkedCount = 0;
+  readonly #regionStage: RegionStage;
   readonly #waitStage: WaitStage;
   readonly #serveStage: ServeStage;
   readonly #forwarder: RequestForwarder;
@@ -66,6 +71,12 @@ export class RequestRouter {
     const forwarder = new RequestForwarder(turn, { partitions, places, subRequests: this.subRequests, seen });
     const proceed = this.#proceed.bind(this);
     this.#forwarder = forwarder;
+    this.#regionStage = new RegionStage(turn, {
+      view: parts.voters.view,
+      rounds: parts.voters.rounds,
+      park: (open) => this.#park(open),
+      proceed: (open) => this.#route(this.#successorOf(open)),
+    });
     this.#waitStage = new WaitStage(turn, { partitions, places, forwarder, keyReads, proceed });
     this.#serveStage = new ServeStage(turn, parts, (asking) => this.#historyStatus(asking));
     this.#families = new Families(turn, forwarder);
@@ -90,12 +101,15 @@ export class RequestRouter {
   }
 
   metrics(): Readonly<Record<string, number>> {
-    return { ...this.#serveStage.metrics(), requests_open: this.#open.size };
+    return { ...this.#serveStage.metrics(), requests_open: this.#open.size - this.#parkedCount, region_calls_waiting: this.#parkedCount };
   }
 
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
   request(handle: RequestHandle, request: ClientRequest, isAdmitted = false): void {
-    this.#start(new OpenRequest(this.#table, handle, request, null), isAdmitted);
+    const split = regionCallOf(request);
+    const open = new OpenRequest(this.#table, handle, split?.request ?? request, null);
+    open.regionCall = split?.call ?? null;
+    this.#start(open, isAdmitted);
   }
 
   /** Returns false if one of the partitions is not on this node. */
@@ -111,14 +125,52 @@ export class RequestRouter {
   }
 
   #start(open: OpenRequest, isAdmitted: boolean): void {
-    const { limits } = this.#turn.options;
-    const refusal = refusalOf(open.request.operation, limits);
+    const call = open.regionCall;
+    const refusal =
+      refusalOf(open.request.operation, this.#turn.options.limits) ??
+      (call === null ? null : this.#regionStage.refusalOf(call)) ??
+      (isAdmitted ? null : this.#overload(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
-    if (!isAdmitted && this.#open.size >= limits.requestsOpenMax)
-      return this.#serveStage.refuse(open, 'OVERLOADED', 'node busy; retry or raise limits.requestsOpenMax');
-    this.#waitStage.enter(open, routeOf(open, this.#turn, this.#parts.places));
+    if (call === null || !this.#regionStage.waitsBefore(open, call)) this.#route(open);
+  }
+
+  /** Requests that wait for other regions count separately, so that an unreachable region does not block local calls. */
+  #overload({ regionCall }: OpenRequest): Refusal | null {
+    const { requestsOpenMax } = this.#turn.options.limits;
+    if (this.#open.size - this.#parkedCount >= requestsOpenMax)
+      return { code: 'OVERLOADED', detail: 'node busy; retry or raise limits.requestsOpenMax' };
+    if (regionCall === null || this.#open.size < requestsOpenMax) return null;
+    return {
+      code: 'OVERLOADED',
+      detail: 'too many calls wait for other regions; retry or raise limits.requestsOpenMax',
+    };
+  }
+
+  #route(open: OpenRequest): void {
+    this.#waitStage.enter(open, routeOf(open, this.#first, this.#parts.places));
     // A request that was answered immediately, such as a local get, never enters the table.
     if (open.open) this.#open.set(open.handle, open);
+  }
+
+  /** Closes the request, and returns a new record with its remaining time. Late callbacks of the earlier stages then have no effect. */
+  #successorOf(open: OpenRequest): OpenRequest {
+    this.#close(open);
+    const request = shortened(open.request, this.#turn.now.monoMs - open.sinceMs);
+    const next = new OpenRequest(this.#table, open.handle, request, null);
+    next.regionCall = open.regionCall;
+    return next;
+  }
+
+  #park(open: OpenRequest): OpenRequest {
+    const parked = this.#successorOf(open);
+    parked.stage = 'regions';
+    this.#open.set(parked.handle, parked);
+    this.#parkedCount++;
+    return parked;
+  }
+
+  get #first(): Partition {
+    return this.#parts.partitions[0] as Partition;
   }
 
   #proceed(open: OpenRequest, request: SubRequest, route: Route): void {
@@ -127,7 +179,7 @@ export class RequestRouter {
     if (request.waitOnly === true) return open.answer(readAnswer(null, null));
     if (operation.kind === 'watch') return this.#watch(open, operation, route);
     if (operation.kind === 'changes')
-      return whenHistoryBegun(this.#turn, open.asking().isOpen, () => this.#changes(open, operation));
+      return whenHistoryBegun(this.#first, open.asking().isOpen, () => this.#changes(open, operation));
     if (route === 'serve') return this.#serveStage.serve(open, request);
     const partitions = partitionsOf(open, this.#turn);
     const asking = this.#shownHere.before(request, open.asking());
@@ -159,7 +211,7 @@ export class RequestRouter {
 
   #changes(open: OpenRequest, operation: ChangesOperation): void {
     const { watches } = this.#parts;
-    const refusal = refusalOfRevisions(this.#turn);
+    const refusal = refusalOfRevisions(this.#first);
     if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
     if (watches.count >= this.#turn.options.limits.watchersMax)
       return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
@@ -181,10 +233,14 @@ export class RequestRouter {
 
   #finish(open: OpenRequest, answer: Answer): void {
     this.#close(open);
-    this.#turn.answer(open.handle, open.behind ? behindOf(answer) : answer);
+    const { regionCall: call, stage } = open;
+    const marked = open.behind ? behindOf(answer) : answer;
+    const final = call === null || stage === 'regions' ? marked : this.#regionStage.served(open, call, marked);
+    if (final !== null) this.#turn.answer(open.handle, final);
   }
 
   #close(open: OpenRequest): void {
+    if (open.open && open.stage === 'regions') this.#parkedCount--;
     open.open = false;
     this.#open.delete(open.handle);
   }
@@ -197,9 +253,7 @@ export class RequestRouter {
 
   #historyStatus(asking: Asking): void {
     const request = { operation: { kind: 'historyStatus' }, timeoutMs: null } as const;
-    const all = this.#turn.slices.all();
-    if (this.#turn.mayUseHistory) this.#forwarder.send(request, all, asking);
-    else this.#parts.historyReads.read(request.operation, all, { timeoutMs: null, asking });
+    this.#forwarder.send(request, this.#turn.slices.all(), asking);
   }
 
   /** The client has room for the next page of its watch. */
@@ -225,6 +279,10 @@ export class RequestRouter {
     this.#serveStage.leaseReads.flush();
     this.#serveStage.programs.flush();
     this.subRequests.flush();
+  }
+
+  takeParked(): Effects['parked'] {
+    return this.#regionStage.takeParked();
   }
 
   /** Sends the responses to sub-requests, and returns those for this node's clients. */
@@ -253,7 +311,7 @@ export class RequestRouter {
   /** `half` has split off `whole`. Every open request is routed again, to the partitions that now have its keys. */
   split(half: PartitionId, whole: PartitionId): void {
     this.#forwarder.inherit(half, whole);
-    const calls = this.#takeOpen((open) => partitionsOf(open, this.#turn).length > 0);
+    const calls = this.#takeOpen((open) => open.stage !== 'regions' && partitionsOf(open, this.#turn).length > 0);
     const joined = Array.from(this.#joined, ([handle, watch]) => ({ handle, operation: watch.take() }));
     this.#joined.clear();
     this.subRequests.partitionGone(null);
@@ -276,7 +334,10 @@ export class RequestRouter {
   ): void {
     for (const open of calls) {
       const request = shortened(open.request, this.#turn.now.monoMs - open.sinceMs);
-      this.request(open.handle, { ...request, ...(request.id && { id: { ...request.id, retry: true } }) }, true);
+      const retried = { ...request, ...(request.id && { id: { ...request.id, retry: true } }) };
+      const again = new OpenRequest(this.#table, open.handle, retried, null);
+      again.regionCall = open.regionCall;
+      this.#route(again);
     }
     for (const { handle, operation } of watches)
       if (operation !== null) this.request(handle, { operation, timeoutMs: null }, true);

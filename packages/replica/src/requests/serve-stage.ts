@@ -1,7 +1,6 @@
 import { assertPresent, type PartitionId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 import {
-  hasFlags,
   ticketText,
   type Answer,
   type ClientRequest,
@@ -26,7 +25,6 @@ import { tellReceipt } from '../reads/receipt-reads.ts';
 import { refusalOfRevisions } from '../reads/revisions.ts';
 import { readAnewIfForgotten, refusalOfReads } from '../reads/txn-reads.ts';
 import type { Watches } from '../reads/watches.ts';
-import { flagsFeature } from '../state/features.ts';
 import { ownReceipt, ownTicket } from '../state/names.ts';
 import { subjectOf } from '../state/result.ts';
 import type { KeyRecord } from '../state/values/key-record.ts';
@@ -43,6 +41,7 @@ import type { WriteEnd } from '../writes/waiting-writes.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
+import type { VotingRegions } from '../voters/voting-regions.ts';
 
 export interface ServeParts {
   readonly partitions: readonly Partition[];
@@ -55,6 +54,7 @@ export interface ServeParts {
   readonly admin: Admin;
   readonly regions: RegionDirectory;
   readonly growth: Growth;
+  readonly voters: VotingRegions;
 }
 
 /** The serve stage: hands a request whose partitions are on this node to the part that carries it out. */
@@ -90,7 +90,7 @@ export class ServeStage {
   }
 
   serve(open: OpenRequest, request: ClientRequest): void {
-    const refusal = this.#parts.transactions.refusalOf(request) ?? this.#dispatch(open, request);
+    const refusal = this.#dispatch(open, request);
     if (refusal === null) this.#count++;
     else this.refuse(open, refusal.code, refusal.detail);
   }
@@ -139,6 +139,9 @@ export class ServeStage {
       case 'lockRegions':
       case 'setLockRegion':
         return regions.request(operation, timeoutMs, open.asking());
+      case 'voters':
+      case 'forceVoters':
+        return this.#parts.voters.request(operation, timeoutMs, open.asking());
       case 'splitPartitions':
         return growth.request(operation.count, timeoutMs, open.asking());
       case 'setHistory': {
@@ -214,21 +217,13 @@ export class ServeStage {
     const { timeoutMs } = request;
     if (request.id === undefined)
       return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
-    if (operation.kind === 'purge' && this.#turn.regionHistory().generation === 0) return historyDisabled;
-    const unavailable = operation.kind === 'compact' ? refusalOfRevisions(this.#turn) : null;
+    const first = this.#partition(0 as PartitionId);
+    if (operation.kind === 'purge' && first.regionState.history.generation === 0) return historyDisabled;
+    const unavailable = operation.kind === 'compact' ? refusalOfRevisions(first) : null;
     if (unavailable !== null) return unavailable;
-    const id = this.#turn.wantsHistory ? withNote(request.id, request) : request.id;
+    const id = first.regionState.wantsHistory ? withNote(request.id, request) : request.id;
     const keys = keysOf(operation);
     const partition = this.#servingKey(open, assertPresent(keys[0], 'a write names a key'));
-    if (operation.kind === 'update' && !partition.links.agreements.has(operation.change.type)) {
-      const detail = `the ${operation.change.type} type is unavailable until every node is known to support it`;
-      return { code: 'UPGRADE_FIRST', detail };
-    }
-    if (operation.kind === 'txn' && hasFlags(operation) && !partition.links.agreements.has(flagsFeature))
-      return {
-        code: 'UPGRADE_FIRST',
-        detail: 'flags are unavailable until every node of every region is known to run version 0.3',
-      };
     if (isLocalWrite(operation)) {
       this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, asking: open.asking() });
       return null;

@@ -6,7 +6,6 @@ import { orderMsMax, slackMs, type RequestForwarder } from '../placement/request
 import { afterOf, isKeyRead, isLocalWrite, shortened, shownBy } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
-import { afterFeature } from '../state/features.ts';
 import { isSeenIn } from '../state/regions/seen-in.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { OpenRequest } from './open-request.ts';
@@ -135,7 +134,8 @@ export class WaitStage {
     const own = partitionsOf(open, this.#turn);
     const { operation } = request;
     const after = afterOf(request, (own[0] ?? 0) % this.#turn.slices.roots);
-    const isDelegated = route !== 'serve' && this.#canDelegate(request);
+    // A watch is served by several nodes in turn, so the receiving node waits for it.
+    const isDelegated = route !== 'serve' && request.after !== undefined && operation.kind !== 'watch';
     const delegated = isDelegated ? request.after : undefined;
     const waiter: Waiter = { open, route, delegated, queue: this.#queueOf(open, own), isReady: false, late: null };
     const isFirst = (waiter.queue?.push(waiter) ?? 1) === 1;
@@ -190,14 +190,6 @@ export class WaitStage {
     const queue = this.#queues.get(name) ?? [];
     this.#queues.set(name, queue);
     return queue;
-  }
-
-  /** A watch is served by several nodes in turn. A 0.2 replica waits only before a key read, and only until the deadline. */
-  #canDelegate({ operation, after }: SubRequest): boolean {
-    if (after === undefined || operation.kind === 'watch') return false;
-    return (
-      (isKeyRead(operation) && (!operation.consistent || 'positions' in after)) || this.#turn.regionKnows(afterFeature)
-    );
   }
 
   /**

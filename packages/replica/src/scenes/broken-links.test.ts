@@ -1,6 +1,5 @@
 import { nodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { features } from '../state/features.ts';
 import { k0, k1, put, read, region, txn, valuesOf } from '../testing/spanning.ts';
 import { get, valueOf, type World, type WorldOptions } from '../testing/world.ts';
 
@@ -44,17 +43,5 @@ describe('with a broken link between two leaders (I15)', () => {
     const before = terms();
     world.run(7_000);
     expect(terms()).toEqual(before);
-  });
-
-  it('a node of 0.2 is sent no message that it cannot decode', () => {
-    const of02 = features.slice(0, features.indexOf('names') + 1);
-    const world = cutBetweenLeaders({ featuresOf: (name) => (name === 'n3' ? of02 : features) });
-    const kinds = new Set<string>();
-    world.passes = (_, to, { kind }) => {
-      if (to === 'n3') kinds.add(kind);
-      return true;
-    };
-    world.run(2_500);
-    expect([...kinds].filter((kind) => kind === 'raft' || kind === 'unreached')).toEqual(['raft']);
   });
 });

@@ -1,7 +1,6 @@
 import { programLimits, sessionGrant, type Answer, type ProgramStep } from '@skerry/api';
 import { regionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { features, featuresOfEveryNode } from '../state/features.ts';
 import { evict } from '../testing/evictions.ts';
 import { answerOf, changesOf, textOf, withHistory } from '../testing/history.ts';
 import { isMissing, program, put } from '../testing/programs.ts';
@@ -150,11 +149,6 @@ describe('a program is rejected', () => {
   it.each([
     ['without history', { history: false }, 'HISTORY_DISABLED'],
     ['with several partitions', { partitionCount: 2 }, 'BAD_REQUEST'],
-    [
-      'with a node of 0.2',
-      { featuresOf: (name: string) => (name === 'n3' ? featuresOfEveryNode : features) },
-      'UPGRADE_FIRST',
-    ],
   ])('in a region %s, without a log entry', (_, options, code) => {
     const world = new World({ history: true, ...options });
     world.awaitLeader();
@@ -217,15 +211,6 @@ describe('across regions', () => {
       deleted: true,
       author: 'ann',
     });
-  });
-
-  it('flags wait until every region supports them', () => {
-    const world = started({
-      nodes: [1, 2],
-      featuresOf: (region) => (region === 'r2' ? featuresOfEveryNode : features),
-    });
-    expect(world.ask('r1', program(put('k', '', { flags: '7' })))).toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect(world.ask('r1', program(put('k', '', { flags: '0' })))).toMatchObject({ outcome: 'applied' });
   });
 
   it('only the lock region accepts a conditional write, even in a branch that would not run', () => {

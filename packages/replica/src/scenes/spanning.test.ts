@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
 import { utf8Encode } from '@skerry/base';
-import { features } from '../state/features.ts';
 import { k0, k1, k2, put, read, region, txn, valuesOf } from '../testing/spanning.ts';
 import { get, set, valueOf } from '../testing/world.ts';
 
@@ -70,11 +69,6 @@ describe('a transaction over several partitions', () => {
     );
     expect(valuesOf(answer)).toEqual([null, null, 'a', null, null, null]);
     expect(valuesOf(world.settle(world.call('n1', read(k0, k1))))).toEqual(['b', null]);
-  });
-
-  it('is refused while a node of the region does not know it', () => {
-    const world = region({ featuresOf: (name) => (name === 'n3' ? [] : features) });
-    expect(world.settle(world.call('n1', read(k0, k1)))).toMatchObject({ code: 'CROSS_PARTITION' });
   });
 
   it('ends although every leader it came to died before it told anybody', () => {

@@ -1,9 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { After, Answer, ClientRequest, Operation } from '@skerry/api';
-import type { SubRequest } from '../placement/sub-requests.ts';
-import { featuresOfEveryNode } from '../state/features.ts';
+import type { After, Answer, Operation } from '@skerry/api';
 import { k1, region } from '../testing/spanning.ts';
-import { get, set, swap, valueOf, versionIn, World, type WorldOptions } from '../testing/world.ts';
+import { get, set, swap, valueOf, versionIn, World, } from '../testing/world.ts';
 
 const list: Operation = { kind: 'list', prefix: '', after: '', limit: 10, consistent: false, keysOnly: false };
 
@@ -101,20 +99,15 @@ describe('a watch that starts behind its session', () => {
   });
 });
 
-describe.each<[string, WorldOptions]>([
-  ['this version', {}],
-  ['0.2', { featuresOf: () => featuresOfEveryNode }],
-])('a node that forwards to replicas of %s', (version, options) => {
-  it('has every operation wait, in a form that they understand', () => {
-    const world = region({ nodeCount: 4, replication: 3, ...options });
+describe('a node that forwards', () => {
+  it('has every operation wait at the replicas', () => {
+    const world = region({ nodeCount: 4, replication: 3 });
     const outsider = (): string | undefined =>
       world.names.find((name) => !world.replica(name).partitionsForTests[1]!.isHere);
     world.until(() => outsider() !== undefined && world.leader(1) !== null, 60_000);
     world.run(1_500);
     const node = outsider()!;
     world.settle(world.call(node, set(k1, 'old')));
-    const sent: SubRequest[] = [];
-    world.passes = (_from, _to, message) => message.kind !== 'ask' || sent.push(message.request as ClientRequest) > 0;
     const [seen] = afterOf(world, node, null).partitions.filter(({ partition }) => partition === 1);
     const positions = seen!.positions.map(({ origin, sequence }) => ({ origin, sequence: sequence + 1 }));
     const next = (waitMs: number): After => ({ waitMs, partitions: [{ partition: 1, positions, dots: [] }] });
@@ -132,9 +125,5 @@ describe.each<[string, WorldOptions]>([
         value: new TextEncoder().encode('new'),
       });
     }
-    const usesNewForm = sent.some(
-      ({ after, waitOnly }) => waitOnly === true || (after !== undefined && 'partitions' in after),
-    );
-    expect(usesNewForm).toBe(version !== '0.2');
   });
 });

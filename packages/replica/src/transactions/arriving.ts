@@ -51,7 +51,7 @@ export class Arriving {
     this.#partitions = partitions;
     this.#passing = passing;
     this.#places = places;
-    this.#ids = new OwnIds({ turn: (partitions[0] as Participant).turn });
+    this.#ids = new OwnIds(partitions[0] as Participant);
   }
 
   flush(): void {

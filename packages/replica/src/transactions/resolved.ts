@@ -1,6 +1,5 @@
 import type { PartitionId } from '@skerry/base';
 import type { WaitingRead } from '../group/reads.ts';
-import type { Agreements } from '../regions/agreements.ts';
 import type { CommandId } from '../state/command.ts';
 import { tell, type Asker, type WriteEnd } from '../writes/waiting-writes.ts';
 import type { HeldKeys } from './held-keys.ts';
@@ -13,7 +12,6 @@ const againMs = 50;
 /** One partition as a consistent read needs it. */
 export interface ReadParticipant extends Participant {
   readonly heldKeys: HeldKeys;
-  readonly links: Participant['links'] & { readonly agreements: Agreements };
   linearize(read: WaitingRead): void;
 }
 

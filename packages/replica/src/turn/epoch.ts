@@ -1,5 +1,4 @@
 import { ByteReader, ByteWriter, type NodeId } from '@skerry/base';
-import { epochFeature } from '../state/features.ts';
 import { epochKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { PeerMessage } from './peer-message.ts';
@@ -9,7 +8,7 @@ interface EpochHost {
   readonly options: ReplicaOptions;
   readonly store: StagedStore;
   readonly now: Now;
-  readonly featuresOf: ReadonlyMap<NodeId, ReadonlySet<string>>;
+  readonly connected: ReadonlySet<NodeId>;
   send(to: NodeId, message: PeerMessage): void;
 }
 
@@ -48,7 +47,7 @@ export class Epoch {
     this.#members = members;
     if (this.value === 0) return;
     for (const { node } of members)
-      if (this.#turn.featuresOf.get(node)?.has(epochFeature) === true)
+      if (this.#turn.connected.has(node))
         this.#turn.send(node, { kind: 'epoch', epoch: this.value });
   }
 }

@@ -83,9 +83,9 @@ export type PeerMessage =
   | { readonly kind: 'clockAsk'; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'peerState'; readonly storageFull: boolean }
-  /** See `Epoch`. Only for peers that announce `epochFeature`. */
+  /** See `Epoch`. */
   | { readonly kind: 'epoch'; readonly epoch: number }
-  /** The members to which the sender has no connection. Only for peers that announce `unreachedFeature`. */
+  /** The members to which the sender has no connection. */
   | { readonly kind: 'unreached'; readonly members: readonly NodeId[] }
   | { readonly kind: 'gossip'; readonly message: GossipMessage }
   /** Raft's, of a node that began to leave the group `life` times; see `departure.ts`, as for the next two. */

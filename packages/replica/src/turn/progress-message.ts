@@ -12,7 +12,6 @@ export interface RegionProgress {
   readonly clockOffsetMs: number | null;
 }
 
-/** Only for peers that announce `regionStatusFeature`. */
 export type ProgressMessage =
   /** From a partition's leader. `isCaughtUp`: the partition has everything that some other region had at some time. */
   | {

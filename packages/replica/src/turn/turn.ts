@@ -1,15 +1,11 @@
-import { assert, Latency, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
+import { assert, Latency, type NodeId, } from '@skerry/base';
 import { Clocks } from './clocks.ts';
 import { Epoch } from './epoch.ts';
 import { isOfGroup, type PeerMessage } from './peer-message.ts';
 import type { Now, ReplicaOptions, RequestHandle } from './replica-api.ts';
 import type { Answer } from '@skerry/api';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
-import type { RegionRecord } from '../state/regions/region-record.ts';
-import { revisionsFeature } from '../state/features.ts';
-import { noHistory, type HistoryFacts } from '../state/history/facts.ts';
 import { HistoryDefault } from './history-default.ts';
-import { KnownFeatures } from './known-features.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { OtherWriters } from './other-writers.ts';
@@ -40,7 +36,6 @@ export class Turn {
   readonly schedule: Schedule;
   readonly restored: Restored;
   readonly epoch: Epoch;
-  readonly knownFeatures: KnownFeatures;
   readonly historyDefault: HistoryDefault;
   now: Now;
   /** Asked between two pieces of work that can wait. False: the rest goes on in the next turn. */
@@ -69,26 +64,8 @@ export class Turn {
   readonly roundTrips: RoundTrips = new RoundTrips(this);
   readonly otherWriters: OtherWriters = new OtherWriters(this);
   readonly link: LinkOutbox = new LinkOutbox();
-  /**
-   * Moves the applied state of all partitions into the next batch. All at once, since the deferred writes of one
-   * without its applied index would be applied twice after a crash.
-   */
-  saveState: () => void = () => {};
-  /** True if every member of the region supports the feature. For a member that is down, its last announcement counts. */
-  regionKnows: (feature: string) => boolean = () => false;
-  /**
-   * The peers that keep copies of what is written to the partition without a quorum: its holders, and others if with this node there would
-   * be fewer than `least`.
-   */
-  keepersOf: (partition: PartitionId, least: number) => Iterable<NodeId> = () => this.connected;
   /** The members of this region with their addresses, which other regions are told. */
   nodes: RegionDirectoryEntry['nodes'] = [];
-  /** The other regions as partition 0 records them. The other partitions follow it. */
-  regionRecords: () => ReadonlyMap<RegionId, RegionRecord> = () => new Map();
-  /** Whether the region records history, according to partition 0. The other partitions follow it. */
-  regionHistory: () => Readonly<Pick<HistoryFacts, 'generation' | 'isEnabled'>> = noHistory;
-  /** The furthest of the partitions' cluster times, as this node knows them. */
-  clusterMs: () => number = () => 0;
   #messages: Map<NodeId, PeerMessage[]> = new Map();
   #answers: { handle: RequestHandle; answer: Answer }[] = [];
   /** In order of batch. */
@@ -103,22 +80,10 @@ export class Turn {
     this.slices = new Slices(options.partitionCount, store);
     this.schedule = new Schedule(options.timing);
     this.restored = new Restored(options.replica, store);
-    this.knownFeatures = new KnownFeatures(store);
     this.historyDefault = new HistoryDefault(options, store);
     this.now = now;
     this.epoch = new Epoch(this);
     this.#deadlineSlot = this.#slotOf(now.monoMs);
-  }
-
-  /** False while a member may run a version without history. */
-  get mayUseHistory(): boolean {
-    return this.regionHistory().generation > 0 || this.regionKnows(revisionsFeature);
-  }
-
-  /** History is on, or the leaders of this new region are about to switch it on. */
-  get wantsHistory(): boolean {
-    const { generation, isEnabled } = this.regionHistory();
-    return generation > 0 ? isEnabled : this.historyDefault.isWanted && this.regionKnows(revisionsFeature);
   }
 
   send(to: NodeId, said: PeerMessage): void {

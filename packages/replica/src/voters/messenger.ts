@@ -1,7 +1,6 @@
 import { DecodeError, partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
 import type { Places } from '../placement/places.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type VoterMessage } from '../regions/link-message.ts';
-import { votersFeature } from '../state/features.ts';
 import type { Turn } from '../turn/turn.ts';
 
 /** A message with its sender, and the number of the hash range that it is about (see `numberOf`). */
@@ -52,10 +51,10 @@ export class Messenger {
   }
 
   #route(delivery: Delivery): void {
-    const { options, featuresOf } = this.#turn;
+    const { options, connected } = this.#turn;
     for (const node of this.#recipients(delivery)) {
       if (node === options.node) this.#deliver(delivery);
-      else if (featuresOf.get(node)?.has(votersFeature) === true) {
+      else if (connected.has(node)) {
         const frame = encodeLinkFrame(delivery.slice, delivery.message);
         this.#turn.send(node, { kind: 'relay', partition: partitionId(0), region: delivery.from, frame, note: true });
       }

@@ -146,7 +146,6 @@ export class Rounds {
     this.#restartIfChanged();
     const { now, options } = this.#turn;
     for (const [name, lane] of this.#lanes) {
-      if (lane.purpose !== 'read') this.#confirmOldRegions(lane);
       if (now.monoMs - lane.retriedMs >= options.timing.linkHeartbeatMs) {
         lane.retriedMs = now.monoMs;
         for (const { waits } of lane.rounds) for (const wait of waits) if (!wait.isOpen()) this.#end(wait);
@@ -221,7 +220,7 @@ export class Rounds {
         ({ confirmed, reported, target }) =>
           !confirmed.has(region) && (purpose === 'read' ? !reported.has(region) : target !== null),
       );
-      if (region === own || round === undefined || !view.isUpgraded(region)) continue;
+      if (region === own || round === undefined) continue;
       this.#requests++;
       messenger.send(region, slice, { ...ask, after: round.target ?? [] });
     }
@@ -254,18 +253,6 @@ export class Rounds {
         round.reported.delete(region);
         this.#confirm(round, region);
       }
-    }
-  }
-
-  /** A 0.2 region answers no requests, but its heartbeats carry its positions. */
-  #confirmOldRegions(lane: Lane): void {
-    const { view, partitions } = this.#parts;
-    for (const { region, incarnation, since } of view.set.voters) {
-      if (since > 0 || !view.isOld(region) || view.incarnationOf(region) !== incarnation) continue;
-      const told = partitions[lane.partition]?.links.heard.of(region)?.heartbeat.positions ?? [];
-      const positions = told.map((one) => ({ ...one, received: one.applied }));
-      for (const round of lane.rounds)
-        if (round.target !== null && covers(positions, round.target)) this.#confirm(round, region);
     }
   }
 

@@ -54,7 +54,7 @@ export class VoterChanges {
     this.#steppedMs = monoMs;
     const { view } = this.#parts;
     const leading = this.#lead();
-    if (leading === null || view.hasOldNode || view.own.origin === 0) return;
+    if (leading === null || view.own.origin === 0) return;
     if (leading.proposed !== null && leading.proposed !== JSON.stringify(view.stored)) return;
     leading.proposed = null;
     const next = this.#next(view.own, leading);
@@ -150,7 +150,7 @@ export class VoterChanges {
   #broadcast(own: VoterRecord, leading: Leading): void {
     const { view, messenger } = this.#parts;
     const { now, options } = this.#turn;
-    const recipients = view.otherRegions.filter((region) => view.isUpgraded(region));
+    const recipients = view.otherRegions;
     if (recipients.length === 0) return;
     const record = own.set.version > 0 ? own : { ...own, set: { version: 0, voters: own.accepted?.voters ?? [] } };
     const text = JSON.stringify([record, recipients]);

@@ -1,7 +1,6 @@
 import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { features, votersFeature } from '../state/features.ts';
 import { originOf } from '../state/regions/region-log.ts';
 import {
   noVoterRecord,
@@ -79,27 +78,10 @@ export class VoterView {
     return new Map(recent.map(([region, { record }]) => [region, record]));
   }
 
-  /** A region withdraws its announcement while it waits for a new member to connect, but it keeps sending its record. */
-  isUpgraded(region: RegionId): boolean {
-    return this.#turn.knownFeatures.ofRegion(region) > features.indexOf(votersFeature) || this.others().has(region);
-  }
-
-  /** True if the region has announced a version without voters. */
-  isOld(region: RegionId): boolean {
-    return this.#turn.knownFeatures.ofRegion(region) > 0 && !this.isUpgraded(region);
-  }
-
-  /** A connected node of this region runs a version without voters. */
-  get hasOldNode(): boolean {
-    return [...this.#turn.featuresOf.values()].some((announced) => !announced.has(votersFeature));
-  }
-
   /** The incarnation of a reachable region; null: unknown. */
   incarnationOf(region: RegionId): ReplicaId | null {
-    const { heard } = this.first.links;
-    const ofHeartbeat = this.isOld(region) && heard.isFresh(region) ? heard.of(region)?.heartbeat.origin : undefined;
     const record = region === this.#turn.options.region ? this.own : this.others().get(region);
-    const incarnation = record?.incarnation ?? ofHeartbeat ?? unknown;
+    const incarnation = record?.incarnation ?? unknown;
     return incarnation === unknown ? null : incarnation;
   }
 
@@ -110,15 +92,13 @@ export class VoterView {
     return founders.length === regions.length ? founders : null;
   }
 
-  /** The regions that have not agreed to these founders. A 0.2 region agrees by naming the same regions in its heartbeat. */
+  /** The regions that have not agreed to these founders. */
   dissenters(founders: readonly Voter[] | null): RegionId[] {
     const others = this.others();
     return this.otherRegions.filter((region) => {
       if (founders === null) return this.incarnationOf(region) === null;
       const proposed = others.get(region)?.set;
-      if (proposed !== undefined) return compareSets(proposed, { version: 0, voters: founders }) !== 0;
-      const named = this.first.links.heard.of(region)?.heartbeat.regions.map((one) => one.region) ?? [];
-      return [region, ...named].sort(compareText).join() !== founders.map((one) => one.region).join();
+      return proposed === undefined || compareSets(proposed, { version: 0, voters: founders }) !== 0;
     });
   }
 
@@ -177,7 +157,6 @@ export class VoterView {
 
   #pending(voters: VotersAnswer['voters']): string | null {
     const { set } = this;
-    if (this.hasOldNode) return 'a node of this region runs version 0.2';
     if (set.version === 0)
       return `all regions must agree on the first voters; waiting for ${this.dissenters(this.founders()).join(', ') || 'a commit'}`;
     const self = this.#turn.options.region;
@@ -194,7 +173,7 @@ export class VoterView {
     if (lagging !== undefined) return `${lagging} does not count until it has been admitted and has caught up`;
     if (added === undefined) return null;
     if (added === self || others.has(added)) return `${added} does not vote yet: ${obstacle}`;
-    return `${added} does not vote yet: it ${this.isOld(added) ? 'runs version 0.2' : 'is not connected'}`;
+    return `${added} does not vote yet: it is not connected`;
   }
 
   /** How many of these voters are reachable and count. */

@@ -1,8 +1,7 @@
 import { randomHex, replicaId, type ClientId, type ReplicaId } from '@skerry/base';
 import { prepareOperation, stampAfter, valueStamp, type Value } from '@skerry/crdt';
 import { commandBytes } from '../state/command.ts';
-import type { Turn } from '../turn/turn.ts';
-import { ownClient } from './own-client.ts';
+import { ownClient, type IdSource } from './own-client.ts';
 
 /**
  * Makes deletes that remove one write and nothing later, in any region. An ordinary delete gets the current time, and so also removes a
@@ -17,9 +16,9 @@ export class ExactDeletes {
   /** Of the last command. To reuse the numbers of commands that were not proposed, set it back. */
   sequence = 0;
 
-  constructor(turn: Turn) {
-    this.#client = ownClient(turn);
-    this.#writer = replicaId(Number.parseInt(randomHex(turn.options.random, 6), 16));
+  constructor(partition: IdSource) {
+    this.#client = ownClient(partition);
+    this.#writer = replicaId(Number.parseInt(randomHex(partition.turn.options.random, 6), 16));
   }
 
   /** Null if there is nothing to delete. */

@@ -37,10 +37,10 @@ export class HistoryUpkeep {
   }
 
   #due(): Command | null {
-    const { state, turn, clusterTime } = this.#partition;
+    const { state, turn, clusterTime, regionState } = this.#partition;
     const facts = state.header.history;
-    const wanted = turn.regionHistory();
-    if (facts.generation === 0 && wanted.generation === 0 && !turn.wantsHistory) return null;
+    const wanted = regionState.history;
+    if (facts.generation === 0 && wanted.generation === 0 && !regionState.wantsHistory) return null;
     const { historyAgeMs: ageMs, historyBytesMax } = turn.options.limits;
     const bytesMax = Math.floor(historyBytesMax / (state.header.split.modulus || turn.slices.roots));
     if (wanted.generation > facts.generation)

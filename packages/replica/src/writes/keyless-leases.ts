@@ -11,8 +11,7 @@ export function refusalOfKeyless(operation: ClientRequest['operation'], turn: Tu
       code: 'BAD_REQUEST',
       detail: `a lease operation without a key requires a region with one partition, and this region has ${count}`,
     };
-  if (turn.mayUseHistory) return null;
-  return { code: 'UPGRADE_FIRST', detail: 'a lease operation without a key requires version 0.3 on every node' };
+  return null;
 }
 
 function isKeyless(operation: ClientRequest['operation']): boolean {

@@ -216,7 +216,7 @@ export class LeaseEnds {
 
   #exactDelete(key: string): Uint8Array | null {
     const record = this.#partition.state.read(key);
-    this.#deletes ??= new ExactDeletes(this.#partition.turn);
+    this.#deletes ??= new ExactDeletes(this.#partition);
     return record === null ? null : this.#deletes.command(key, record.value);
   }
 
@@ -256,7 +256,7 @@ export class LeaseEnds {
 
   /** False: the log takes nothing now. */
   #propose(commandOf: (id: CommandId) => Command): boolean {
-    this.#client ??= ownClient(this.#partition.turn);
+    this.#client ??= ownClient(this.#partition);
     const sequence = this.#sequence + 1;
     // None of this client's results is ever asked for.
     const id = { client: this.#client, sequence, answeredBelow: sequence };

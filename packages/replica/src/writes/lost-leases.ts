@@ -91,7 +91,7 @@ export class LostLeases {
 
   /** False: the log takes nothing now. */
   #end(key: string, value: Value): boolean {
-    const deletes = (this.#deletes ??= new ExactDeletes(this.#partition.turn));
+    const deletes = (this.#deletes ??= new ExactDeletes(this.#partition));
     const command = deletes.command(key, value);
     if (command === null || this.#partition.proposals.add(command, null)) return true;
     deletes.sequence--;

@@ -8,13 +8,12 @@ import { Rights } from './rights.ts';
 import { AccessTable, anyone } from './table.ts';
 
 /** One watch of a caller whose role may watch `a/` and `b/`. The test plays the replica. */
-function watching(key: string, prefix: boolean, isUpgraded = true) {
+function watching(key: string, prefix: boolean) {
   const open = new Map<RequestHandle, ClientRequest['operation']>();
   const requests = new OpenRequests({
     request: (handle, { operation }) => void open.set(handle, operation),
     cancel: (handle) => void open.delete(handle),
     watchReady: (handle) => void readied.push(handle),
-    regionKnows: () => isUpgraded,
   });
   const readied: RequestHandle[] = [];
   const table = new AccessTable({ bootstrapToken: null, always: true, nowMs: () => 0 });
@@ -104,13 +103,6 @@ describe('a resumed watch', () => {
     const { handle, send, resume, allow } = watching(key, true);
     send(handle, ['a/1']);
     expect(resume(() => allow(...now))).toBe(cursor);
-  });
-
-  it('has a cursor that 0.2 accepts, and continues from it, while a member runs 0.2', () => {
-    const { handle, send, resume, answers } = watching('', true, false);
-    send(handle, ['a/1']);
-    expect(answers).toMatchObject([{ cursor: 'r:5' }]);
-    expect(resume(() => {})).toBe('r:5');
   });
 
   it('gets the state again if the rules changed, and changed back, during its last one', () => {

@@ -30,12 +30,10 @@ export class WatchRights {
   readonly #byHandle: Map<RequestHandle, Tracked> = new Map();
   readonly #byReplicaHandle: Map<RequestHandle, Tracked> = new Map();
   readonly #restart: (watch: OpenWatch) => void;
-  readonly #mayTag: () => boolean;
 
-  /** `restart` must call {@link moved} or {@link remove}. `mayTag` is false while a member of the region would reject a tagged cursor. */
-  constructor(restart: (watch: OpenWatch) => void, mayTag: () => boolean) {
+  /** `restart` must call {@link moved} or {@link remove}. */
+  constructor(restart: (watch: OpenWatch) => void) {
     this.#restart = restart;
-    this.#mayTag = mayTag;
   }
 
   /** Returns the operation for the replica: without the tag, and from the state if the cursor was issued under other rights. */
@@ -46,7 +44,7 @@ export class WatchRights {
     this.#byHandle.set(handle, { ...watch, replicaHandle: handle, rights, tag, isOutdated: false, isInState: false });
     const [, cursor, given = ''] = /^([^~]+:[^~]+)(~\w+)?$/.exec(operation.cursor ?? '') ?? [];
     if (cursor === undefined) return operation;
-    return { ...operation, cursor: given === tag || (given === '' && !this.#mayTag()) ? cursor : '' };
+    return { ...operation, cursor: given === tag ? cursor : '' };
   }
 
   remove(handle: RequestHandle): void {
@@ -92,7 +90,7 @@ export class WatchRights {
   tagged(handle: RequestHandle, page: WatchPage): WatchPage {
     const watch = this.#byHandle.get(handle);
     if (watch?.isOutdated === true) return { ...page, cursor: '' };
-    return watch?.tag && page.cursor !== '' && this.#mayTag() ? { ...page, cursor: page.cursor + watch.tag } : page;
+    return watch?.tag && page.cursor !== '' ? { ...page, cursor: page.cursor + watch.tag } : page;
   }
 
   delivered(handle: RequestHandle, { reset }: WatchPage): void {

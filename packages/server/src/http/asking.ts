@@ -8,7 +8,6 @@ import {
   type RegionCount,
 } from '@skerry/protocol';
 import {
-  idempotencyFeature,
   type Answer,
   type ClientRequest,
   type ReadOperation,
@@ -102,12 +101,9 @@ export class Asking {
     return parameters;
   }
 
-  /** The request's idempotency key, scoped to `target`. `isRequired`: reject the request if the region cannot honor the key. */
-  idempotency(reply: FastifyReply, target: string, isRequired = false): Idempotency | undefined {
-    if (reply.request.headers['idempotency-key'] === undefined) return undefined;
-    const { limits, requests } = this.#options;
-    const isSupported = requests.regionKnows(idempotencyFeature);
-    return idempotencyOf(reply, { target, keepMs: limits.idempotencyKeepMs, isSupported, isRequired });
+  /** The request's idempotency key, scoped to `target`. */
+  idempotency(reply: FastifyReply, target: string): Idempotency | undefined {
+    return idempotencyOf(reply, { target, keepMs: this.#options.limits.idempotencyKeepMs });
   }
 
   /** The initial partition of a key. */

@@ -94,7 +94,7 @@ export class DocumentRoutes {
     const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
     rejectPreconditions(reply.request);
     const given = readPatch(reply);
-    const idempotency = asking.idempotency(reply, key, true);
+    const idempotency = asking.idempotency(reply, key);
     const leftMs = countdown(timeoutMsOf(parameters));
     const read = await asking.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
     const view = documentIn(read);

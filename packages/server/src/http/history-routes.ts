@@ -136,7 +136,7 @@ async function rollBack(
   requireNoBody(reply.request);
   const { revision, time, dryRun = false, atomic = true, message } = parameters;
   const leftMs = countdown(timeoutMsOf(parameters));
-  const steps = dryRun ? null : new MultiStepRequest(asking, reply, { scope, leftMs, isRequired: true });
+  const steps = dryRun ? null : new MultiStepRequest(asking, reply, { scope, leftMs });
   const earlier = (await steps?.lookup()) ?? null;
   if (earlier !== null) {
     if ((parameters.regions ?? 1) !== 1) {
@@ -206,7 +206,7 @@ async function purge(asking: Asking, request: FastifyRequest, reply: FastifyRepl
   const key = pathRest(request.url, '/v1/purge/');
   const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout']));
   requireNoBody(request);
-  const idempotency = asking.idempotency(reply, key, true);
+  const idempotency = asking.idempotency(reply, key);
   const answer = await asking.write(reply, { kind: 'purge', key }, { key, timeoutMs, idempotency });
   const body = sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
   // The purge has happened, so a read that fails, for example without read access, must not fail the request.

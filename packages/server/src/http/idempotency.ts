@@ -9,16 +9,12 @@ export interface IdempotencyOptions {
   /** What the write is about, usually its key. */
   readonly target: string;
   readonly keepMs: number;
-  /** Every node of the region supports idempotency keys. */
-  readonly isSupported: boolean;
-  /** Version 0.2 did not serve this request, so no existing application depends on the header being ignored. */
-  readonly isRequired: boolean;
 }
 
 /** These parameters change how a write is carried out and not what it does, so a retry may use other values. */
 const deliveryParameters: ReadonlySet<string> = new Set(['consistent', 'blocking', 'timeout', 'w', 'regions']);
 
-/** Translates the `Idempotency-Key` header; undefined if the write has none, or cannot use it. Throws {@link HttpError}. */
+/** Translates the `Idempotency-Key` header; undefined if the write has none. Throws {@link HttpError}. */
 export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions): Idempotency | undefined {
   const { request } = reply;
   const header = request.headers['idempotency-key'];
@@ -26,11 +22,8 @@ export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions):
   // The IETF draft quotes the value, and most applications do not.
   const key = String(header).replace(/^"(.*)"$/, '$1');
   if (key === '') throw new HttpError('BAD_REQUEST', 'Idempotency-Key is empty; send a unique value, such as a UUID');
-  const { target, keepMs, isSupported, isRequired } = options;
-  if (!isSupported && isRequired)
-    throw new HttpError('UPGRADE_FIRST', 'Idempotency-Key requires version 0.3 on all nodes of this region');
-  reply.header('skerry-idempotency', isSupported ? 'honored' : 'ignored');
-  if (!isSupported) return undefined;
+  const { target, keepMs } = options;
+  reply.header('skerry-idempotency', 'honored');
   const name = digest([tokenOf(request.headers), target, key]);
   return { name, fingerprint: fingerprintOf(request), keepMs, mode: 'write' };
 }

@@ -24,7 +24,7 @@ export function addLeaseRoutes(app: FastifyInstance, asking: Asking, limits: Cli
   app.post('/v1/leases', { bodyLimit: limits.httpJsonBytesMax }, ({ headers, body }, reply) => {
     const { key, ttlMs } = readJson(headers['content-type'], body, httpLeaseBodySchema);
     // An application that retries must receive the same lease. The name depends on its token, so no other caller can predict it.
-    const idempotency = asking.idempotency(reply, key, true);
+    const idempotency = asking.idempotency(reply, key);
     const lease = idempotency?.name ?? newLeaseId();
     return send(asking, reply, { operation: { kind: 'leaseGrant', lease, key, ttlMs }, idempotency });
   });
@@ -43,7 +43,7 @@ export function addLeaseRoutes(app: FastifyInstance, asking: Asking, limits: Cli
 }
 
 function change(asking: Asking, reply: FastifyReply, operation: LeaseOperation): Promise<HttpLeaseResponse> {
-  return send(asking, reply, { operation, idempotency: asking.idempotency(reply, handleOf(operation), true) });
+  return send(asking, reply, { operation, idempotency: asking.idempotency(reply, handleOf(operation)) });
 }
 
 async function send(
@@ -107,7 +107,7 @@ export async function writeWithLease(
   if (isLeased && !consistent) throw new HttpError('BAD_REQUEST', 'ttl and lease require consistent=true');
   if (handle !== undefined && ttlMs !== undefined)
     throw new HttpError('BAD_REQUEST', 'ttl: cannot be combined with lease');
-  const idempotency = asking.idempotency(reply, key, isLeased);
+  const idempotency = asking.idempotency(reply, key);
   if (ttlMs === undefined) {
     const attached = handle === undefined ? {} : { lease: leaseFor(asking, key, handle) };
     return asking.write(reply, operation(attached), { key, timeoutMs, idempotency });

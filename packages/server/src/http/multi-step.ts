@@ -8,8 +8,6 @@ export interface MultiStepOptions {
   /** The key or prefix that the request names. */
   readonly scope: { readonly key: string; readonly prefix: boolean };
   readonly leftMs: () => number | null;
-  /** Reject the request if the region cannot honor its idempotency key. */
-  readonly isRequired: boolean;
 }
 
 /**
@@ -24,12 +22,12 @@ export class MultiStepRequest {
   /** Selects the partition that keeps the record. */
   readonly #key: string;
 
-  constructor(asking: Asking, reply: FastifyReply, { scope, leftMs, isRequired }: MultiStepOptions) {
+  constructor(asking: Asking, reply: FastifyReply, { scope, leftMs }: MultiStepOptions) {
     this.#asking = asking;
     this.#reply = reply;
     this.#leftMs = leftMs;
     this.#key = scope.prefix && scope.key === '' ? '*' : scope.key;
-    this.idempotency = asking.idempotency(reply, scope.prefix ? `\0prefix/${scope.key}` : scope.key, isRequired);
+    this.idempotency = asking.idempotency(reply, scope.prefix ? `\0prefix/${scope.key}` : scope.key);
   }
 
   /** The recorded result, or null if no attempt has completed. */

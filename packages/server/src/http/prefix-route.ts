@@ -46,7 +46,6 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deleti
   const steps = new MultiStepRequest(asking, reply, {
     scope: { key: prefix, prefix: true },
     leftMs,
-    isRequired: false,
   });
   let deleted = 0;
   // Each call that is open looks whether the asker is still there.

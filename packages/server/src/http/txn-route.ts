@@ -25,7 +25,7 @@ export async function runTransaction(asking: Asking, reply: FastifyReply): Promi
     ...(body.message !== undefined && { message: body.message }),
   } as const;
   const [key = ''] = keysNamedBy(operation);
-  const idempotency = asking.idempotency(reply, key, true);
+  const idempotency = asking.idempotency(reply, key);
   const answer = expectAnswer(await asking.write(reply, operation, { key, timeoutMs, idempotency }), 'txn');
   requireInTime(answer);
   return txnBody(answer, asking.region);

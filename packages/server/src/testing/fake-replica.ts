@@ -191,10 +191,6 @@ export class FakeReplica implements ReplicaLike {
     return Infinity;
   }
 
-  regionKnows(): boolean {
-    return true;
-  }
-
   get stalenessMs(): number {
     return 0;
   }

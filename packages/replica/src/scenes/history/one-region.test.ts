@@ -1,7 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import type { Operation, TxnOperation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { featuresOfEveryNode, features } from '../../state/features.ts';
 import {
   answerOf,
   changesOf,
@@ -126,18 +125,6 @@ describe('switching history', () => {
     );
     ask({ kind: 'setHistory', enabled: true });
     expect(changesOf(ask, 'a')).toMatchObject([{ revision: 3, baseline: true, value: utf8Encode('unrecorded') }]);
-  });
-
-  it('leaves it off in a region that was founded with a node of 0.2, also after the upgrade', () => {
-    let isUpgraded = false;
-    const { world, ask } = withHistory({ featuresOf: () => (isUpgraded ? features : featuresOfEveryNode) });
-    expect(ask({ kind: 'setHistory', enabled: true })).toMatchObject({ code: 'UPGRADE_FIRST' });
-    isUpgraded = true;
-    world.isolate('n1');
-    world.isolate('n2');
-    world.heal();
-    world.run(2_000);
-    expect(statusOf(ask)).toMatchObject([{ enabled: false, revision: 0 }]);
   });
 });
 

@@ -1,7 +1,6 @@
 import { regionId } from '@skerry/base';
 import type { Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { features, featuresOfEveryNode } from '../../state/features.ts';
 import {
   answerOf,
   changesOf,
@@ -54,10 +53,8 @@ describe.each([false, true])('with a link that has a log: %s', (linkHasLog) => {
 });
 
 it('authors and purges pass through a region without history', () => {
-  const { world, at, converge } = started({
-    featuresOf: (region) => (region === 'r2' ? featuresOfEveryNode : features),
-    nodes: [1, 2, 1],
-  });
+  const { world, at, converge } = started({ nodes: [1, 2, 1] });
+  at('r2')({ kind: 'setHistory', enabled: false });
   world.cut('r1', 'r3');
   for (const value of ['secret', 'public']) at('r1')(set('k', value), { author: 'ann' });
   at('r1')({ kind: 'purge', key: 'k' });

@@ -2,12 +2,11 @@ import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { rollback, type Operation, type RollbackRequest } from '@skerry/api';
 import { registerFlags } from '@skerry/crdt';
-import { features, featuresOfEveryNode, revisionsFeature } from '../../state/features.ts';
-import { evict } from '../../testing/evictions.ts';
+import { revisionsFeature } from '../../state/features.ts';
 import { answerOf, changesOf, withHistory, type Ask } from '../../testing/history.ts';
-import { keyNames, program, stateAt } from '../../testing/leases.ts';
+import { keyNames, stateAt } from '../../testing/leases.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
-import { get, set, valueOf, type World } from '../../testing/world.ts';
+import { set, type World } from '../../testing/world.ts';
 
 const most = 2n ** 64n - 1n;
 const value = utf8Encode('v');
@@ -108,51 +107,5 @@ describe('flags among regions', () => {
     world.heal();
     world.until(() => world.isConverged());
     expect(world.regions.map((region) => flagsAt(world.world(region)))).toEqual([2n, 2n]);
-  });
-
-  /** The nodes of r2 announce the features of 0.2 until `upgrade` is called. */
-  function withOldRegion(): { world: RegionsWorld; upgrade: () => void } {
-    let known = featuresOfEveryNode;
-    const world = started({ nodes: [1, 3], featuresOf: (region) => (region === 'r2' ? known : features) });
-    const upgrade = (): void => {
-      known = features;
-      world.stopRegion('r2');
-      world.startRegion('r2');
-      world.run(5_000);
-    };
-    return { world, upgrade };
-  }
-
-  it('are refused while a region runs 0.2, which keeps converging', () => {
-    const { world, upgrade } = withOldRegion();
-    for (const operation of [setFlags('k'), program({ kind: 'put', key: 'k', value, flags: '1' })])
-      expect(world.ask('r1', operation)).toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect(world.ask('r1', program({ kind: 'put', key: 'k', value, flags: '0' }))).toMatchObject({
-      outcome: 'applied',
-    });
-    world.until(() => world.isConverged());
-    expect(valueOf(world.ask('r2', get('k')))).toBe('v');
-    upgrade();
-    world.ask('r1', setFlags('k'));
-    world.until(() => flagsAt(world.world('r2')) === most);
-  });
-
-  it('are withheld from anti-entropy with a 0.2 region that was evicted, until it is upgraded', () => {
-    const { world, upgrade } = withOldRegion();
-    world.cut('r1', 'r2');
-    evict(world, 'r1', 'r2');
-    expect(world.ask('r1', setFlags('k'))).toMatchObject({ outcome: 'applied' });
-    const asked: string[] = [];
-    // A 0.2 region cannot decode the log entry, but these nodes could.
-    world.passes = (from, _to, message) => {
-      if (message.kind === 'valuesAsk') asked.push(...message.keys);
-      return from !== 'r1' || message.kind !== 'entries';
-    };
-    world.heal();
-    world.until(() => asked.includes('k'), 120_000);
-    world.run(5_000);
-    expect(stateAt(world.world('r2')).read('k')).toBeNull();
-    upgrade();
-    world.until(() => flagsAt(world.world('r2')) === most, 120_000);
   });
 });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { foreverMs, leaseTtlMsMax, type Operation } from '@skerry/api';
-import { featuresOfEveryNode } from '../../state/features.ts';
 import { answerOf, changesOf, withHistory, type Ask } from '../../testing/history.ts';
 import { grant, inspect, keyNames, renew, revoke, session } from '../../testing/leases.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
@@ -100,14 +99,11 @@ describe('a lease without a key', () => {
     expect(valueOf(ask(get('k')))).toBe('later');
   });
 
-  it.each([
-    ['BAD_REQUEST', { partitionCount: 2 }],
-    ['UPGRADE_FIRST', { featuresOf: () => featuresOfEveryNode }],
-  ])('is refused with %s in a region that cannot have it', (code, options) => {
-    const world = new World(options);
+  it('is refused in a region with several partitions', () => {
+    const world = new World({ partitionCount: 2 });
     world.awaitLeader();
     for (const operation of [grant('l'), session('s'), renew('l'), revoke('l'), inspect('l')])
-      expect(world.settle(world.call('n1', operation))).toMatchObject({ code });
+      expect(world.settle(world.call('n1', operation))).toMatchObject({ code: 'BAD_REQUEST' });
   });
 
   it('rejects invalid terms and queries', () => {

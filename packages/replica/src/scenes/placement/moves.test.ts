@@ -187,12 +187,6 @@ describe('a region that grows', () => {
     world.start(gone, { join: true });
     world.until(() => heldBy(world, gone) > 1 && isSpread(world), 60_000, 'its share');
   });
-
-  it('holds everything everywhere while one node does not know of placement', () => {
-    const world = grown({ featuresOf: (name) => (name === 'n3' ? [] : features) });
-    world.call('n1', { kind: 'changeMembers', add: [specOf('n4')], remove: [] });
-    world.until(() => heldBy(world, 'n4') === partitionCount, 10_000, 'all partitions');
-  });
 });
 
 describe('a node that gets a partition back before it has let go of its copy', () => {

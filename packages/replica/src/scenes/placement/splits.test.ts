@@ -1,7 +1,6 @@
 import { hashText, utf8Encode } from '@skerry/base';
 import { ticketText, type Answer, type Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { features } from '../../state/features.ts';
 import { storedEntries, storedPartitions } from '../../stored-values.ts';
 import { storedFacts } from '../../stored-facts.ts';
 import { put, read, txn, valuesOf } from '../../testing/spanning.ts';
@@ -303,11 +302,6 @@ describe('how many partitions a region has', () => {
     const world = filled();
     split(world, 2);
     expect(split(world, count)).toEqual({ kind: 'error', code, detail });
-  });
-
-  it('stays while a node does not announce that it can split', () => {
-    const world = filled({ featuresOf: (name) => features.filter((one) => name !== 'n3' || one !== 'split') });
-    expect(split(world, 2)).toMatchObject({ code: 'UPGRADE_FIRST' });
   });
 
   it('doubles by itself until none is too large', () => {

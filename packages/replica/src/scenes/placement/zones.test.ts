@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { features } from '../../state/features.ts';
 import { k1 } from '../../testing/spanning.ts';
 import { get, set, valueOf, World, type WorldOptions } from '../../testing/world.ts';
 
@@ -7,7 +6,7 @@ const partitionCount = 9;
 const zones: Readonly<Record<string, string>> = { n1: 'a', n2: 'a', n3: 'b', n4: 'b', n5: 'c', n6: 'c' };
 
 function started(options: WorldOptions): World {
-  const world = new World({ nodeCount: 6, partitionCount, replication: 3, featuresOf: () => features, ...options });
+  const world = new World({ nodeCount: 6, partitionCount, replication: 3, ...options });
   for (let partition = 0; partition < partitionCount; partition++) world.awaitLeader(partition);
   return world;
 }
@@ -64,13 +63,4 @@ it('changes the number of copies once all members say so, up and down', () => {
     for (const names of holders(world, replication)) expect(names).toHaveLength(replication);
     expect(valueOf(world.settle(world.call('n1', get(k1))))).toBe('x');
   }
-});
-
-it('records no zones while a node does not announce that feature', () => {
-  const world = started({
-    featuresOf: (name) => (name === 'n2' ? features.filter((feature) => feature !== 'zones') : features),
-    traitsOf: (name) => (name === 'n2' ? {} : { zone: 'a' }),
-  });
-  holders(world);
-  expect(world.replica('n1').partitionsForTests[0]!.state.placement.table()?.traits.size).toBe(0);
 });

@@ -1,7 +1,6 @@
 import { regionId, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Answer, KeyAnswer, Operation } from '@skerry/api';
-import { features } from '../../state/features.ts';
 import { del, evict, healed } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 
@@ -80,25 +79,6 @@ it('is written with a quorum alone', () => {
   const shop = new Shop({ nodes: [1] });
   expect(shop.world.ask('r1', change('add', 1, false))).toMatchObject({ kind: 'error', code: 'BAD_REQUEST' });
   expect(shop.world.ask('r1', change('take', 0))).toMatchObject({ kind: 'error', code: 'BAD_REQUEST' });
-});
-
-it('is not written before every node of every region can read it, and then whoever is away', () => {
-  let isUpgraded = false;
-  const shop = new Shop({
-    nodes: [1, 3],
-    featuresOf: (region) => (region === regionId('r2') && !isUpgraded ? [] : features),
-  });
-  expect(shop.world.ask('r1', change('add', 1))).toMatchObject({ kind: 'error', code: 'UPGRADE_FIRST' });
-  isUpgraded = true;
-  for (const node of ['n1', 'n2', 'n3']) {
-    shop.world.world('r2').crash(node);
-    shop.world.world('r2').start(node);
-    shop.world.run(500);
-  }
-  shop.world.run(3_000);
-  expect(shop.ask('r1', change('add', 1))).toMatchObject({ outcome: 'applied' });
-  shop.world.cut('r1', 'r2');
-  expect(shop.ask('r1', { ...change('add', 1), key: 'other' } as Operation)).toMatchObject({ outcome: 'applied' });
 });
 
 it('is first written while a node of each region is down', () => {

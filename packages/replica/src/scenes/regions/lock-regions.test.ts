@@ -1,7 +1,6 @@
 import { regionId, utf8Encode } from '@skerry/base';
 import { lockRulesMax, type Answer, type LockRegionRule, type Operation, type ProgramStep } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { featuresOfEveryNode, features } from '../../state/features.ts';
 import { leaseScanMax } from '../../state/lock-regions/leased-keys.ts';
 import { evict, healed, only, started } from '../../testing/evictions.ts';
 import { program } from '../../testing/programs.ts';
@@ -169,18 +168,13 @@ describe('a first rule', () => {
     expect(rules(world, 'r2')).toMatchObject([{ region: 'r1', pending: null }]);
   });
 
-  it('is refused for an unknown region, with a region of 0.2, with several partitions, and beyond the limit', () => {
+  it('is refused for an unknown region, with several partitions, and beyond the limit', () => {
     const world = cluster(1);
     expect(assign(world, 'r1', ['', 'r9'])).toMatchObject({ code: 'REGION_UNKNOWN' });
     expect(assign(world, 'r1', ['x'.repeat(1_025), 'r1'])).toMatchObject({ code: 'KEY_TOO_LONG' });
     for (let at = 0; at < lockRulesMax; at++) assign(world, 'r1', [`${at}/`, 'r1']);
     expect(assign(world, 'r1', ['', 'r1'])).toMatchObject({ code: 'LIMIT_EXCEEDED' });
     expect(assign(cluster(1, { partitionCount: 2 }), 'r1', ['', 'r1'])).toMatchObject({ code: 'BAD_REQUEST' });
-    const featuresOf = (region: string): readonly string[] => (region === 'r2' ? featuresOfEveryNode : features);
-    expect(assign(cluster(2, { nodes: [1, 2], featuresOf }), 'r1', ['', 'r1'])).toMatchObject({
-      code: 'UPGRADE_FIRST',
-      detail: expect.stringContaining('of r2'),
-    });
   });
 });
 

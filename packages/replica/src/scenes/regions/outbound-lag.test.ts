@@ -1,6 +1,5 @@
 import type { RegionStatus } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { features, regionStatusFeature } from '../../state/features.ts';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
@@ -81,13 +80,5 @@ describe("another region's clock offset", () => {
     world.world('r2').setClock('n1', -5_000);
     world.run(2_500);
     expect(Math.max(...errors(-5_000))).toBeLessThan(20);
-  });
-
-  it('is unknown for a region that runs 0.2, which is never asked', () => {
-    const old = features.slice(0, features.indexOf(regionStatusFeature));
-    const world = new RegionsWorld({ nodes: [1, 2], featuresOf: (region) => (region === 'r2' ? old : features) });
-    world.passes = (_, to, { kind }) => to !== 'r2' || kind !== 'clockAsk' || expect.unreachable();
-    world.run(3_000);
-    expect(seenBy(world)).toMatchObject({ state: 'up', clockOffsetMs: null });
   });
 });

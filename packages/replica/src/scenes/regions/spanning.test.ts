@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { regionId, utf8Encode } from '@skerry/base';
+import { regionId, } from '@skerry/base';
 import type { Operation } from '@skerry/api';
-import { abroadFeature, features } from '../../state/features.ts';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { k0, k1, k2, partitionCount, put, read, txn, valuesOf } from '../../testing/spanning.ts';
@@ -54,19 +53,6 @@ function isSettled(world: RegionsWorld): boolean {
 }
 
 describe('where there are other regions, a transaction over several partitions', () => {
-  it('writes in one alone while a node anywhere does not know better', () => {
-    for (const old of ['r1', 'r2']) {
-      const known = features.filter((feature) => feature !== abroadFeature);
-      const world = regions({ nodes: [3, 2], featuresOf: (region) => (region === old ? known : features) });
-      expect(world.ask('r1', txn([put(k0, 'x'), put(k1, 'x')]))).toMatchObject({ code: 'CROSS_PARTITION' });
-      const compares = [k1, k2].map((key) => ({ kind: 'value' as const, key, equals: null }));
-      expect(world.ask('r1', txn([put(k0, 'x')], { compares }))).toMatchObject({ outcome: 'applied', succeeded: true });
-      world.until(() => valuesOf(world.ask('r2', read(k1, k0)))[1] === 'x');
-      const late = [{ kind: 'value' as const, key: k0, equals: utf8Encode('y') }];
-      expect(world.ask('r2', txn([put(k2, 'x')], { compares: late }))).toMatchObject({ succeeded: false });
-    }
-  });
-
   it('is seen there once all of it has come, whatever came first', () => {
     for (const late of [0, 1, 2]) {
       const world = regions();

@@ -1,7 +1,6 @@
 import { regionId, utf8Encode } from '@skerry/base';
 import type { Operation, VotersAnswer } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { featuresOfEveryNode, features } from '../../state/features.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';
 
@@ -26,10 +25,7 @@ function founded(options: RegionsOptions = {}): RegionsWorld {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing, ...options });
   world.awaitLeaders();
   const regions = world.regions.slice(0, options.joined);
-  for (const region of regions) {
-    if (options.featuresOf?.(region).includes('voters') === false) continue;
-    world.until(() => votersOf(world, region).version === 1);
-  }
+  for (const region of regions) world.until(() => votersOf(world, region).version === 1);
   return world;
 }
 
@@ -176,18 +172,6 @@ describe('calls with regions', () => {
     world.ask('r1', set('k', 'v', false));
     expect(world.ask('r1', { kind: 'replicated' }, { regions: 'all' })).toMatchObject({ timeout: false });
     expect(valueOf(world.ask('r3', get('k')))).toBe('v');
-  });
-
-  it('counts a 0.2 region for writes, and sends it nothing that it cannot decode', () => {
-    const featuresOf = (region: string): readonly string[] => (region === 'r1' ? features : featuresOfEveryNode);
-    const world = founded({ nodes: [1, 2], featuresOf });
-    const kinds = new Set<string>();
-    world.passes = (_from, _to, { kind }) => kinds.add(kind).size > 0;
-    expect(world.ask('r1', set('k', 'v'), majority)).toMatchObject({ replicatedTo: ['r1', 'r2'] });
-    expect(world.ask('r1', get('k'), majority)).toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect(world.ask('r2', set('k', 'w'), majority)).toMatchObject({ code: 'UPGRADE_FIRST' });
-    world.run(2_000);
-    expect([...kinds].filter((kind) => /voters|positions/.test(kind))).toEqual([]);
   });
 });
 

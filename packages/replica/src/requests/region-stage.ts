@@ -1,0 +1,185 @@
+import type { RegionId } from '@skerry/base';
+import { ticketText, type Answer, type ClientRequest, type RegionCount } from '@skerry/api';
+import { consistentKeysOf } from '../placement/scope.ts';
+import type { RoundPurpose } from '../regions/link-message.ts';
+import type { VoterSet } from '../state/regions/voter-record.ts';
+import type { Effects } from '../turn/replica-api.ts';
+import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
+import type { Turn } from '../turn/turn.ts';
+import { type Refusal } from '../turn/validate.ts';
+import { timedOutRead, writeAnswer } from '../writes/answers.ts';
+import { majorityOf } from '../voters/agreement.ts';
+import type { RegionWait, Rounds } from '../voters/rounds.ts';
+import type { VoterView } from '../voters/voter-view.ts';
+import type { OpenRequest, RegionCall } from './open-request.ts';
+
+type Operation = ClientRequest['operation'];
+
+interface RegionStageParts {
+  readonly view: VoterView;
+  readonly rounds: Rounds;
+  /** Replaces the request in the node's table by one that waits for other regions. */
+  readonly park: (open: OpenRequest) => OpenRequest;
+  /** Passes a request on to the route stage. */
+  readonly proceed: (open: OpenRequest) => void;
+}
+
+/**
+ * A consistent listing that begins after every key. It returns once the region has committed all that the session has written or seen,
+ * its pending writes included.
+ */
+const barrier = { kind: 'list', prefix: '', after: '\u{10ffff}', limit: 1, consistent: true, keysOnly: true } as const;
+
+const noneParked: Effects['parked'] = [];
+
+/** What the later stages serve for a request that waits for other regions, and what this stage keeps of it. Null for other requests. */
+export function regionCallOf(given: ClientRequest): { request: ClientRequest; call: RegionCall } | null {
+  if (given.regions === undefined && given.operation.kind !== 'replicated') return null;
+  const { regions = 1, ...request } = given;
+  const { operation } = request;
+  return {
+    request: operation.kind === 'replicated' ? { ...request, operation: barrier } : request,
+    call: { operation, regions },
+  };
+}
+
+/** The stage in which a request waits for other regions: a read before it is served, and a write afterwards (I19). */
+export class RegionStage {
+  readonly #turn: Turn;
+  readonly #parts: RegionStageParts;
+  readonly #parked: Effects['parked'][number][] = [];
+
+  constructor(turn: Turn, parts: RegionStageParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  refusalOf({ operation, regions }: RegionCall): Refusal | null {
+    if (!takesRegions(operation))
+      return {
+        code: 'BAD_REQUEST',
+        detail: 'regions applies only to consistent reads and writes, and to receipt.wait',
+      };
+    const { set, otherRegions } = this.#parts.view;
+    const count = set.version > 0 ? set.voters.length : otherRegions.length + 1;
+    if (typeof regions !== 'number' || regions <= count) return null;
+    return {
+      code: 'BAD_REQUEST',
+      detail: `regions is ${regions}, but the cluster has only ${count} voting ${count === 1 ? 'region' : 'regions'}; see skerry region ls`,
+    };
+  }
+
+  /** Returns true if the request now waits for other regions, and proceeds later. */
+  waitsBefore(open: OpenRequest, call: RegionCall): boolean {
+    if (call.regions === 1 || !readsFirst(call.operation)) return false;
+    const parked = this.#parts.park(open);
+    this.#wait(parked, call, { kind: 'read', onDone: () => this.#parts.proceed(parked) });
+    this.#atDeadline(parked, () => this.#unserved(parked.request));
+    return true;
+  }
+
+  /** Takes the response of the serve stage. Returns the final response, or null if the request now waits for other regions. */
+  served(open: OpenRequest, call: RegionCall, given: Answer): Answer | null {
+    const isBarrier = call.operation.kind === 'replicated' && given.kind === 'list';
+    if (isBarrier && (given.timeout || (given.behind === true && needsSession(open.request))))
+      return { kind: 'replicated', replicatedTo: [], timeout: true };
+    const answer: Answer = isBarrier ? { kind: 'replicated', replicatedTo: [], timeout: false } : given;
+    const kind = replicationOf(call.operation, answer);
+    if (kind === null) return answer;
+    const own = this.#turn.options.region;
+    if (call.regions === 1) return withRegions(answer, [own], false);
+    const parked = this.#parts.park(open);
+    const onDone: RegionWait['onDone'] = (regions) => parked.answer(withRegions(answer, regions, false));
+    const wait = this.#wait(parked, call, { kind, onDone });
+    this.#atDeadline(parked, () =>
+      withRegions(answer, [...new Set([own, ...this.#parts.rounds.confirmed(wait)])].sort(), true),
+    );
+    return null;
+  }
+
+  takeParked(): Effects['parked'] {
+    return this.#parked.length === 0 ? noneParked : this.#parked.splice(0);
+  }
+
+  #wait(open: OpenRequest, call: RegionCall, { kind, onDone }: Pick<RegionWait, 'kind' | 'onDone'>): RegionWait {
+    const keys = consistentKeysOf(call.operation);
+    const wait: RegionWait = {
+      kind,
+      keys: typeof keys === 'string' || keys.length === 0 ? null : keys,
+      quorum: (set) => quorumOf(call.regions, set),
+      isOpen: () => open.open,
+      onDone,
+    };
+    this.#parts.rounds.begin(wait);
+    this.#parked.push({ handle: open.handle, isServed: kind !== 'read' });
+    return wait;
+  }
+
+  #atDeadline(open: OpenRequest, late: () => Answer): void {
+    const { timeoutMs } = open.request;
+    if (timeoutMs === null) return;
+    this.#turn.at(open.sinceMs + timeoutMs, () => {
+      if (open.open) open.answer(late());
+    });
+  }
+
+  /** The response to a call whose deadline passed before it was served. Only an earlier attempt can have applied it. */
+  #unserved({ operation, id }: ClientRequest): Answer {
+    if (operation.kind === 'list') return { kind: 'list', entries: [], next: null, timeout: true };
+    if (isHistoryQuery(operation)) return timedOutQuery(operation);
+    if (id === undefined || (operation.kind !== 'swap' && operation.kind !== 'txn' && operation.kind !== 'update'))
+      return timedOutRead;
+    const { options, slices } = this.#turn;
+    const partition = slices.partitionOf(consistentKeysOf(operation)[0] ?? '') % slices.roots;
+    const ticket = ticketText({ region: options.region, partition, ...id });
+    return writeAnswer(operation.kind, ticket, { kind: id.retry ? 'undecided' : 'timedOut' });
+  }
+}
+
+/** A barrier that limits its wait for the session covers only what this region has. */
+function needsSession({ after }: ClientRequest): boolean {
+  return after !== undefined && (!('waitMs' in after) || after.waitMs === null);
+}
+
+function quorumOf(regions: RegionCount, set: VoterSet): number {
+  if (regions === 'majority') return majorityOf(set);
+  return regions === 'all' ? set.voters.length : regions;
+}
+
+function takesRegions(operation: Operation): boolean {
+  if ('consistent' in operation) return operation.consistent && operation.kind !== 'program';
+  return operation.kind === 'receipt'
+    ? operation.wait
+    : ['swap', 'txn', 'purge', 'replicated'].includes(operation.kind);
+}
+
+/** True for reads and conditional writes. */
+function readsFirst(operation: Operation): boolean {
+  if (operation.kind !== 'update')
+    return ['get', 'read', 'list', 'history', 'range', 'swap', 'txn'].includes(operation.kind);
+  return operation.change.type === 'boundedCounter' && operation.change.action === 'take';
+}
+
+/** What must reach other regions before the response leaves; null: nothing was written. */
+function replicationOf(operation: Operation, answer: Answer): RoundPurpose | null {
+  switch (answer.kind) {
+    case 'key':
+      return answer.outcome === 'applied' ? 'write' : null;
+    case 'txn': {
+      if (operation.kind !== 'txn' || answer.outcome !== 'applied') return null;
+      const branch = answer.succeeded ? operation.then : operation.otherwise;
+      return branch.some(({ kind }) => kind !== 'get') ? 'transaction' : null;
+    }
+    case 'receipt':
+      // A superseded write is represented by its winner, which may be in the log of any region.
+      return answer.state === 'accepted' || answer.state === 'rejected' ? null : 'everything';
+    case 'replicated':
+      return 'everything';
+    default:
+      return null;
+  }
+}
+
+function withRegions(answer: Answer, replicatedTo: readonly RegionId[], timeout: boolean): Answer {
+  return { ...answer, replicatedTo, timeout, ...(answer.kind === 'key' && { valid: !timeout }) } as Answer;
+}
