@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { ReportWriter } from './test/setup/report-writer.ts';
 
@@ -17,6 +18,15 @@ import { ReportWriter } from './test/setup/report-writer.ts';
 const otherTiers = '**/*.{check,system,release,soak,compat}.test.ts';
 const integration = 'test/integration/**';
 
+const workerFlags = [
+  // Simulations make much short-lived garbage, and run faster with a larger young generation.
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=64',
+  // The workers keep all cores busy, so helper threads for garbage collection and large optimization units only add work.
+  '--single-threaded-gc',
+  '--max-inlined-bytecode-size-cumulative=300',
+];
+
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
 function project(name: string, { exclude = [], setupFiles = [], ...options }: Options): TestProjectInlineConfiguration {
@@ -28,8 +38,7 @@ function project(name: string, { exclude = [], setupFiles = [], ...options }: Op
       name,
       retry: 0,
       maxWorkers: '100%',
-      // Simulations make much short-lived garbage, and run faster with a larger young generation.
-      execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
+      execArgv: workerFlags,
       // Timeouts only end a test that hangs. They leave room for a machine that is busy with other work.
       testTimeout: 120_000,
       hookTimeout: 120_000,
@@ -59,7 +68,13 @@ export default defineConfig({
       }),
       project('fast:processes', { include: [`${integration}/*.test.ts`], exclude: [otherTiers] }),
       project('check', { include: all('.check') }),
-      project('system', { include: all('.system'), setupFiles: './test/setup/system.ts', sequence: { groupOrder: 1 } }),
+      project('system', {
+        include: all('.system'),
+        setupFiles: './test/setup/system.ts',
+        // These tests wait for timers and other processes about a third of the time.
+        maxWorkers: Math.ceil(1.5 * availableParallelism()),
+        sequence: { groupOrder: 1 },
+      }),
       project('release', { include: all('.release'), testTimeout: 300_000, sequence: { groupOrder: 2 } }),
       project('soak', {
         include: [...all('.soak'), ...all('.timed.system')],

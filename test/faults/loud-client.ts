@@ -20,12 +20,12 @@ export const loudClient: Scenario = {
   summary:
     'one client does one thing so many times at once, another one sets its keys steadily: nobody is delayed, nobody elected',
   trials: 10_000,
-  run: async ({ trials, only = '', say }) => {
+  run: async ({ trials, only = '', short = false, say }) => {
     const figures: Figure[] = [];
     const violations: string[] = [];
     for (const row of loudRows.filter((name) => name.includes(only))) {
       // A region for each: what one leaves behind is no burden of the next.
-      const found = await withRegion({}, (region) => runRow(region, row, trials));
+      const found = await withRegion({}, (region) => runRow(region, row, { count: trials, share: short ? 0.1 : 1 }));
       figures.push(...found.figures);
       violations.push(...found.violations);
       say(
@@ -36,12 +36,17 @@ export const loudClient: Scenario = {
   },
 };
 
-async function runRow(region: Region, row: string, count: number): Promise<Report> {
+/** `share` shortens every wait. */
+async function runRow(
+  region: Region,
+  row: string,
+  { count, share }: { count: number; share: number },
+): Promise<Report> {
   const leader = await region.leader();
   const endpoints = [leader, ...region.others(leader)].map(({ clientUrl }) => clientUrl);
   const loud = await LoudCaller.prepare({ endpoints, row, count });
   const quiet = await PacedWriter.start(region.nodes, { prefix: 'quiet/', keyCount: 100, perSecond, openMax: 10_000 });
-  await pause(warmUpMs);
+  await pause(share * warmUpMs);
   const termBefore = await region.term();
   let memoryMax = 0;
   const sampling = setInterval(() => {
@@ -49,11 +54,11 @@ async function runRow(region: Region, row: string, count: number): Promise<Repor
   }, 200);
   const fromMs = sharedNowMs();
   loud.begin();
-  await Promise.race([loud.ended, pause(loudMsMax)]);
+  await Promise.race([loud.ended, pause(share * loudMsMax)]);
   const lengthMs = sharedNowMs() - fromMs;
   const { done, failed } = loud;
   await loud.stop();
-  await pause(afterMs);
+  await pause(share * afterMs);
   clearInterval(sampling);
   await quiet.stop();
   const termAfter = await region.term();

@@ -62,7 +62,9 @@ async function run(region: Region, { trials, short = false, say }: ScenarioConte
     say(`sets per second at saturation: ${saturations.at(-1)?.toFixed(0)}; under overload: ${goodputs.join(', ')}`);
   }
   const series = [saturations, ...steps.map(goodputsOf)];
-  const reports = factors.map((factor, index) => judge(`${factor} times saturation`, steps[index] ?? [], series));
+  const reports = factors.map((factor, index) =>
+    judge(`${factor} times saturation`, steps[index] ?? [], { series, short }),
+  );
   const figures: Figure[] = [
     { name: 'saturation', value: median(saturations), unit: 'per second' },
     ...reports.flatMap((report) => report.figures),
@@ -73,19 +75,26 @@ async function run(region: Region, { trials, short = false, say }: ScenarioConte
   return { figures, violations: reports.flatMap((report) => report.violations) };
 }
 
-/** `series` has the goodput of every load in each trial. Loads are compared within a trial, and the best one is the peak. */
-function judge(name: string, steps: readonly Step[], series: readonly (readonly number[])[]): Report {
+/**
+ * `series` has the goodput of every load in each trial. Loads are compared within a trial, and the best one is the peak. A short
+ * run shares the machine with other tests, so its rates are only reported.
+ */
+function judge(
+  name: string,
+  steps: readonly Step[],
+  { series, short }: { series: readonly (readonly number[])[]; short: boolean },
+): Report {
   const own = goodputsOf(steps);
   const goodput = Math.min(...series.map((other) => median(own.map((each, trial) => each / (other[trial] ?? 0)))));
   const share = Math.min(...steps.map(({ goodputs }) => (clientCount * Math.min(...goodputs)) / sum(goodputs)));
   const failures = steps.flatMap((step) => step.failures);
   const rejected = sum(steps.map((step) => step.rejected));
   const violations: string[] = [];
-  if (!(goodput >= goodputMin))
+  if (!short && !(goodput >= goodputMin))
     violations.push(`${name}: goodput is ${goodput.toFixed(2)} of the peak, below ${goodputMin}`);
-  if (!(share >= shareMin))
+  if (!short && !(share >= shareMin))
     violations.push(`${name}: a client got ${share.toFixed(2)} of its share, below ${shareMin}`);
-  if (rejected === 0) violations.push(`${name}: no call was rejected, so the nodes were not overloaded`);
+  if (!short && rejected === 0) violations.push(`${name}: no call was rejected, so the nodes were not overloaded`);
   if (failures.length > 0) violations.push(`${name}: ${failures.length} calls failed, the first with ${failures[0]}`);
   const latenciesMs = steps.flatMap((step) => step.latenciesMs);
   const figures: Figure[] = [

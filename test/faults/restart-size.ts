@@ -90,7 +90,7 @@ async function readSome(region: Region, keyCount: number): Promise<string[]> {
     }),
   );
   let listed = 0;
-  for await (const _ of client.entries('key/050', { limit: 1_000 })) listed++;
+  for await (const _ of client.entries('key/002', { limit: 1_000 })) listed++;
   if (listed !== 10_000) wrong.push(`${listed} keys are listed, not 10000`);
   await client.close();
   return wrong.slice(0, 5);
