@@ -64,7 +64,7 @@ export const historyBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${directory}/commands/history.ts`,
-        find: "values.own.attach({ kind: 'purge', key, below });",
+        find: 'values.own.purge({ key, below });',
         replace: '',
       },
     ],

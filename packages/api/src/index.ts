@@ -40,3 +40,4 @@ export { parseReceipt, type ReceiptName } from './receipt.ts';
 export { parseTicket, ticketText, type Ticket } from './ticket.ts';
 export { isCursorOfOtherRegion } from './cursor.ts';
 export { tooStale } from './staleness.ts';
+export type { RegionUpgrade, UpgradeStatus } from './upgrade.ts';

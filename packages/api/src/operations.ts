@@ -206,6 +206,8 @@ export type ControlOperation =
   | { readonly kind: 'historyStatus' }
   /** Turns the region's history on or off, and responds with its status. */
   | { readonly kind: 'setHistory'; readonly enabled: boolean }
+  /** Raises the cluster version to this release, if every node of every region runs it. */
+  | { readonly kind: 'finalizeUpgrade' }
   | LockRegionOperation
   | { readonly kind: 'regions' }
   /** Returns the voting regions, as this region's quorum knows them. */

@@ -23,13 +23,21 @@ export async function locate(
   return locateNode(known, { ...credentials, via: db.endpoint(), signal });
 }
 
+/** The body of an error response. A proxy's has neither field. */
+interface Problem {
+  readonly code?: string;
+  readonly detail?: string;
+}
+
 /** A node was reached, and refused the request. */
 export class AdminRefusal extends CliError {
   readonly status: number;
+  readonly problem: Problem;
 
-  constructor(message: string, status: number) {
-    super(message);
+  constructor(node: string, status: number, problem: Problem) {
+    super(`${node} returned HTTP ${status}${problem.detail === undefined ? '' : `: ${problem.detail}`}`);
     this.status = status;
+    this.problem = problem;
   }
 }
 
@@ -45,9 +53,5 @@ export async function requestAdmin(
     throw new CliError(`${node} is unreachable at ${new URL(url).origin} (${why})`);
   });
   if (response.ok) return response;
-  const { detail } = (await response.json().catch(() => ({}))) as { readonly detail?: string };
-  throw new AdminRefusal(
-    `${node} returned HTTP ${response.status}${detail === undefined ? '' : `: ${detail}`}`,
-    response.status,
-  );
+  throw new AdminRefusal(node, response.status, (await response.json().catch(() => ({}))) as Problem);
 }

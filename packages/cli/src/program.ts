@@ -86,6 +86,10 @@ const listed: Readonly<Record<string, Listed>> = {
     about: 'choose the region in which the etcd and Consul APIs grant the locks under a prefix',
     load: async () => (await import('./commands/lock-region.ts')).lockRegionCommand,
   },
+  upgrade: {
+    about: 'show the cluster version and the release of every node, and finalize an upgrade',
+    load: async () => (await import('./commands/upgrade.ts')).upgradeCommand,
+  },
   chaos: {
     about: 'inject faults into a running dev cluster',
     load: async () => (await import('./commands/chaos.ts')).chaosCommand,

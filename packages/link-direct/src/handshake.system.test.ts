@@ -68,13 +68,12 @@ describe('the handshake', () => {
     ],
     ['text', 'hello', 'region-2', 'MALFORMED_HELLO: the hello of the link is missing or invalid'],
     ['a list', '[]', 'region-2', 'MALFORMED_HELLO: the hello of the link is missing or invalid'],
-    ['an unknown field', { x: 1 }, 'region-2', 'MALFORMED_HELLO: the hello has a missing or unknown field'],
-    ['no name of a node', { node: '../..' }, 'region-2', 'MALFORMED_HELLO: the hello has a missing or unknown field'],
+    ['no name of a node', { node: '../..' }, 'region-2', 'MALFORMED_HELLO: the hello has a missing or invalid field'],
     [
       'a limit of nothing',
       { frameBytesMax: 0 },
       'region-2',
-      'MALFORMED_HELLO: the hello has a missing or unknown field',
+      'MALFORMED_HELLO: the hello has a missing or invalid field',
     ],
   ])('refuses %s', async (_, hello, wanted, reason) => {
     const listener = await startNode(harness, 2);
@@ -83,6 +82,14 @@ describe('the handshake', () => {
     const [, response] = (await once(socket, 'unexpected-response')) as [unknown, IncomingMessage];
     expect([response.statusCode, response.headers[refusalHeader]]).toEqual([403, reason]);
     expect(listener.events.changes).toEqual([]);
+  });
+
+  test('skips a field of the hello that a later release has added', async () => {
+    const listener = await startNode(harness, 2);
+    listener.know();
+    const socket = harness.dial(listener, 'region-1', { later: 1 }, 'region-2');
+    await once(socket, 'open');
+    expect(socket.readyState).toBe(socket.OPEN);
   });
 
   test('refuses who says no hello at all', async () => {

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isName, type NodeId, type RegionId } from '@skerry/base';
 
-/** Raised with every change of the hello or of the layout of messages. Both sides must have the same one. */
+/** Both sides must have the same one. A reader skips unknown fields of the hello, but 0.3 rejects them. */
 export const linkProtocolVersion = 5;
 
 /** Where the peer listener of a node takes links. */
@@ -59,8 +59,8 @@ export function readHello(headers: IncomingHttpHeaders, own: LinkHello): LinkHel
   }
   const isWhole =
     isText(cluster) && isText(region) && isText(node) && isCount(partitionCount) && isCount(frameBytesMax);
-  if (!isWhole || !isName(region) || !isName(node) || Object.keys(raw).length !== Object.keys(own).length)
-    return { code: 'MALFORMED_HELLO', detail: 'the hello has a missing or unknown field' };
+  if (!isWhole || !isName(region) || !isName(node))
+    return { code: 'MALFORMED_HELLO', detail: 'the hello has a missing or invalid field' };
   if (cluster !== own.cluster)
     return { code: 'WRONG_CLUSTER', detail: `received cluster ${printable(cluster)}, expected ${own.cluster}` };
   if (partitionCount !== own.partitionCount)
@@ -68,7 +68,7 @@ export function readHello(headers: IncomingHttpHeaders, own: LinkHello): LinkHel
       code: 'WRONG_PARTITION_COUNT',
       detail: `received partition count ${partitionCount}, expected ${own.partitionCount}`,
     };
-  return raw as unknown as LinkHello;
+  return { linkProtocolVersion: version, cluster, region, node, partitionCount, frameBytesMax } as LinkHello;
 }
 
 /** Why the other side refused the upgrade, as it says. */

@@ -160,6 +160,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     renewLeases: [21, { leases: list(lease), key: keyText }],
     splitPartitions: [22, { count: positive }],
     voters: [30, {}],
+    finalizeUpgrade: [33, {}],
     forceVoters: [31, { region: regionName, voting: bool }],
     replicated: [32, {}],
     ...historyOperations,
@@ -365,6 +366,7 @@ export const clientControlLayout: UnionField<ClientControlMessage> = union<Clien
   hello: [0, { protocolVersion: uint, cluster: textOrNil }],
   cancel: [2, { requestId }],
   ping: [3, { nonce: requestId }],
+  features: [6, { features: list(text) }],
   dropped: [8, { count: uint }],
 });
 export const requestTag = 1;

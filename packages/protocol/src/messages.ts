@@ -14,7 +14,13 @@ export const frameBytesMaxDefault: number = 4 * 1_024 * 1_024;
 /** Chosen by the client, unique among its open requests on this connection: 0 to 2^32-1. */
 export type RequestId = number;
 
-export type ClientMessage = HelloMessage | RequestMessage | CancelMessage | PingMessage | DroppedMessage;
+export type ClientMessage =
+  | HelloMessage
+  | RequestMessage
+  | CancelMessage
+  | PingMessage
+  | DroppedMessage
+  | FeaturesMessage;
 
 /** The first message of a client. Nothing else is taken before it. */
 export interface HelloMessage {
@@ -67,7 +73,10 @@ export type ServerMessage =
   | PongMessage
   | FeaturesMessage;
 
-/** The request fields that the node accepts beyond those of 0.2. Sent only to a client that asks; see `added-fields.ts`. */
+/**
+ * What the sender supports: feature names, and fields of the form `name=value`. A reader skips those that it does not know. A node sends
+ * it only to a client that asks (`added-fields.ts`), and a client only to a node that has announced its `release`.
+ */
 export interface FeaturesMessage {
   readonly kind: 'features';
   readonly features: readonly string[];

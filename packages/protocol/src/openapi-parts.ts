@@ -143,7 +143,7 @@ const region: JsonObject = { schema: text, description: 'The region that served 
 
 const idempotency: JsonObject = {
   schema: { enum: ['honored', 'ignored'] },
-  description: 'The Idempotency-Key is ignored while the region has a node of version 0.2.',
+  description: 'Only a node of version 0.3 ignores the Idempotency-Key, while its region has a node of 0.2.',
 };
 
 export const notModified: JsonObject = { description: 'The key still has the version in If-None-Match.' };

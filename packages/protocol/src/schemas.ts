@@ -210,6 +210,7 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject(programOperationShape),
   z.strictObject({ kind: z.literal('purge'), key }),
   z.strictObject({ kind: z.literal('historyStatus') }),
+  z.strictObject({ kind: z.literal('finalizeUpgrade') }),
   z.strictObject({ kind: z.literal('setHistory'), enabled: z.boolean() }),
 ]);
 const writeId = z.strictObject({ client, sequence: positive, answeredBelow: positive, retry: z.boolean() });
@@ -427,6 +428,7 @@ const clientMessage = z.discriminatedUnion('kind', [
     ),
   z.strictObject({ kind: z.literal('cancel'), requestId }),
   z.strictObject({ kind: z.literal('ping'), nonce: requestId }),
+  z.strictObject({ kind: z.literal('features'), features: z.array(text) }),
   z.strictObject({ kind: z.literal('dropped'), count: uint }),
 ]);
 const serverMessage = z.discriminatedUnion('kind', [

@@ -13,13 +13,9 @@ import { clientMessageSchema, jsonSchemaOf, serverMessageSchema } from './schema
  */
 const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
-  // With UNAUTHENTICATED and FORBIDDEN, which only clusters with access rules say: no client of before is let in there; and with
-  // RATE_LIMITED, which such clients are told as OVERLOADED. And with `renewLeases` and `splitPartitions`, whose answers only who
-  // asks so is given; nodes of before answer UNKNOWN_OPERATION. And with the fields of `added-fields.ts`, which both sides announce first.
-  // And with the messages of admission control, which need the same announcement, and with `regions` and the voter operations.
-  // And with `message` and the operations on the history, which a node announces as `history`.
-  // And with the operations behind the etcd and Consul APIs, which nodes of before answer with UNKNOWN_OPERATION.
-  2: '79ad03a1e918ce011d9dbbed7df887c7',
+  // Version 2 grows by operations, which an older node answers with UNKNOWN_OPERATION, and by messages and fields that are sent only
+  // after the other side has announced them (`added-fields.ts`).
+  2: '7ecc6a1fd89c6dd96bc70fb0850ac7e4',
 };
 
 it('changes only with a new protocol version', () => {

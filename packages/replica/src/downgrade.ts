@@ -6,21 +6,15 @@ import { decodeBatch } from './state/batch.ts';
 import { decodeCommand, type Command, type CommandId } from './state/command.ts';
 import {
   abroadFeature,
-  afterFeature,
-  epochFeature,
   features,
-  featuresOfEveryNode,
   flagsFeature,
   idempotencyFeature,
   lockRegionsFeature,
   namesFeature,
-  regionStatusFeature,
   revisionsFeature,
   safeEvictionFeature,
   spanningFeature,
   splitFeature,
-  unreachedFeature,
-  votersFeature,
   zonesFeature,
 } from './state/features.ts';
 import { decodeHeader } from './state/header.ts';
@@ -34,35 +28,31 @@ import { activeKeys, storedHeaders } from './state/stored.ts';
 import type { SpanningTxn } from './state/transactions/spanning-txn.ts';
 import { decisionLayout, preparedLayout, waitingLayout } from './state/transactions/spanning.ts';
 import { decodeConflict } from './state/values/ledger.ts';
-import { stateKeys, type StateKeys } from './store/keys.ts';
+import { stateKeys, versionKey, type StateKeys } from './store/keys.ts';
+import { isFinalized } from './state/cluster-version.ts';
+import { announcementLayout } from './turn/announcement.ts';
 
-const isPermanent = 'This cannot be undone';
+/** True if the node has received the cluster version of this release, so that 0.3 cannot open its directory. */
+export function isFinalizedStorage(storage: StorageReader): boolean {
+  const version = decoded(announcementLayout, storage.get(versionKey))?.clusterVersion;
+  return version !== undefined && isFinalized(version);
+}
 
-/**
- * For each feature that 0.2 lacks, what the operator is told if a data directory uses it. Null means that the feature stores nothing,
- * or only records that 0.2 ignores or applies in the same way.
- */
-export const obstacleOfFeature: Readonly<Record<string, string | null>> = {
-  [unreachedFeature]: null,
-  [epochFeature]: null,
-  [regionStatusFeature]: null,
-  [votersFeature]: null,
-  [afterFeature]: null,
-  [safeEvictionFeature]: `a region was evicted or rebuilt while the cluster used bounded counters or cross-partition transactions. ${isPermanent}`,
-  [idempotencyFeature]:
-    'HTTP writes have used an Idempotency-Key. Stop sending the header, and run this version until the keys have expired ' +
-    '(clientLimits.idempotencyKeepMs) and newer writes have replaced them in the Raft log (limits.logKeepEntries)',
-  [revisionsFeature]: `the region has recorded history (the default in a new region), or has stored an etcd lease, a Consul session or flags. ${isPermanent}`,
-  [flagsFeature]: `values were written with Consul's flags. ${isPermanent}`,
-  [lockRegionsFeature]: `the cluster has had a lock-region rule, or a node of the region has had the etcd or Consul API enabled. ${isPermanent}`,
+/** For each feature that 0.2 cannot read, what has used it. The other features of 0.3 store nothing that 0.2 would misread. */
+const obstacleOfFeature: Readonly<Record<string, string>> = {
+  [safeEvictionFeature]:
+    'a region was evicted or rebuilt while the cluster used bounded counters or cross-partition transactions',
+  [idempotencyFeature]: 'HTTP writes have used an Idempotency-Key, and their records or log entries are still kept',
+  [revisionsFeature]:
+    'the region has recorded history (the default in a new region), or has stored an etcd lease, a Consul session or flags',
+  [flagsFeature]: "values were written with Consul's flags",
+  [lockRegionsFeature]:
+    'the cluster has had a lock-region rule, or a node of the region has had the etcd or Consul API enabled',
 };
 
 /** One line for each of the `used` features that 0.2 cannot read. */
 export function downgradeObstacles(used: ReadonlySet<string>): string[] {
-  return [...used].sort().flatMap((name) => {
-    if (featuresOfEveryNode.includes(name) || obstacleOfFeature[name] === null) return [];
-    return `${name}: ${obstacleOfFeature[name] ?? 'a later version has used this feature. Run --downgrade with that version'}`;
-  });
+  return [...used].sort().flatMap((name) => (name in obstacleOfFeature ? `${name}: ${obstacleOfFeature[name]}` : []));
 }
 
 /** The feature that introduced each command, or null if 0.1 has it. */
@@ -125,6 +115,9 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   lockRegionSet: lockRegionsFeature,
   lockRegionStep: lockRegionsFeature,
   frontEndSet: lockRegionsFeature,
+  // `isFinalizedStorage` rules out every downgrade of a directory with these.
+  finalize: null,
+  voterRecord: null,
 };
 
 /** The same for the results that sessions keep. */

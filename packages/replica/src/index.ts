@@ -1,7 +1,9 @@
 export { MemoryStorage } from './store/memory-storage.ts';
 export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
-export { epochFeature, idempotencyFeature, features, namesFeature } from './state/features.ts';
+export { currentRelease, previousRelease, releaseText, type Release } from './state/cluster-version.ts';
+export { handshakeWords, releaseField, releaseOf } from './turn/announcement.ts';
+export { features, namesFeature } from './state/features.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
 export { decodeRegionEntry } from './state/regions/region-entry.ts';
 export {
@@ -41,7 +43,7 @@ export { replayAll } from './state/history/replay.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
 export { isOfKey, positionsOfKey } from './state/regions/seen-in.ts';
-export { downgradeObstacles, storedFeatures } from './downgrade.ts';
+export { downgradeObstacles, isFinalizedStorage, storedFeatures } from './downgrade.ts';
 export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,

@@ -25,7 +25,7 @@ import { Reads, type WaitingRead } from './group/reads.ts';
 import { Staleness } from './group/staleness.ts';
 import { SnapshotReceiver } from './group/snapshot-receiver.ts';
 import { SnapshotSender } from './group/snapshot-sender.ts';
-import { decodeBatch } from './state/batch.ts';
+import { clusterVersionIn, decodeBatch } from './state/batch.ts';
 import { RegionLinks } from './regions/region-links.ts';
 import type { Slice } from './state/slice.ts';
 import { StateMachine, type StateOptions } from './state/state-machine.ts';
@@ -34,6 +34,7 @@ import { Writes } from './writes/writes.ts';
 import { carryOut, type AfterDisk } from './after-disk.ts';
 import { LinkCounters } from './group/core.ts';
 import { LogRetention } from './group/log-retention.ts';
+import { isFinalized } from './state/cluster-version.ts';
 
 export interface PartitionOptions {
   readonly id: PartitionId;
@@ -371,6 +372,7 @@ export class Partition implements OfflineCore {
       if (snapshot !== null) this.#install(snapshot);
       if (hardState !== null) this.log.putHardState(hardState);
       this.log.append(entries);
+      if (!isFinalized(this.state.header.clusterVersion)) this.#noteVersions(entries);
       this.afterDisk({ kind: 'logWritten', id });
     }
     if (output.messagesAfterPersist.length > 0)
@@ -386,6 +388,14 @@ export class Partition implements OfflineCore {
     this.#committed.add(output);
     if (output.committed.length === 0 && output.config !== null) this.#setConfig(output.config);
     for (const { context, index } of output.readStates) this.#reads.answered(context, index);
+  }
+
+  /** Any replica that has the entry may become the leader, and must then not send it to a node of an earlier release. */
+  #noteVersions(entries: readonly Entry[]): void {
+    for (const { kind, data } of entries) {
+      const version = kind === 'normal' ? clusterVersionIn(data) : null;
+      if (version !== null) this.turn.versions.raise(version);
+    }
   }
 
   /** False: there was no entry to apply, or some are left. */
@@ -406,6 +416,7 @@ export class Partition implements OfflineCore {
       this.links.outbound.commitTimes.applied(this.state, decoded.wallMs);
       if (this.isLeader) this.proposals.applied(entry.index, decoded.commands);
       this.clock.observe(this.state.header.clock);
+      this.turn.versions.raise(this.state.header.clusterVersion);
       // What an earlier leader wrote also sets back one that had counted on by itself.
       if (!this.isLeader || entry.term < this.currentTerm)
         this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
@@ -496,6 +507,7 @@ export class Partition implements OfflineCore {
     const wasHere = this.isHere;
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
+    this.turn.versions.raise(this.state.header.clusterVersion);
     // In the same batch: a restart must not take the sender's feed for its own.
     this.#host.saveState();
     this.clock.observe(this.state.header.clock);

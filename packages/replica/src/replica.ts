@@ -1,6 +1,7 @@
 import { assert, type Latency, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
+import { Upgrade } from './admin/upgrade.ts';
 import { Growth } from './admin/growth.ts';
 import { seenOfRoots } from './admin/seen-of-roots.ts';
 import { GossipMembership } from './placement/gossip-membership.ts';
@@ -21,7 +22,7 @@ import { Quorumless } from './offline/quorumless.ts';
 import type { LogBatch } from './ports/link.ts';
 import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, ReplicaOptions, RequestHandle, Seen } from './turn/replica-api.ts';
-import type { ClientRequest, NodeStatus, RegionStatus } from '@skerry/api';
+import type { ClientRequest, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
 import { leasedKeys } from './admin/eviction-preview.ts';
 import { startRecording, type OpenRecording } from './stored-values.ts';
 import { RequestRouter } from './requests/router.ts';
@@ -36,6 +37,8 @@ import { VotingRegions } from './voters/voting-regions.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import { RegionState } from './group/region-state.ts';
 import { PeerRequests } from './turn/peer-requests.ts';
+import { releaseOf } from './turn/announcement.ts';
+import type { Release } from './state/cluster-version.ts';
 
 /** Longer than it takes a node to notice that its disk is full, which it looks at once a second. */
 const fullHandOverMs = 3_000;
@@ -65,6 +68,7 @@ export class Replica {
   readonly #splits: Splits;
   readonly #gossipMembership: GossipMembership;
   readonly #growth: Growth;
+  readonly #upgrade: Upgrade;
   readonly #voters: VotingRegions;
   #stampsAhead = 0;
   #conflictsDropped = 0;
@@ -117,9 +121,19 @@ export class Replica {
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
     this.#growth = new Growth(this.#turn, { ...placed, admin: this.#admin });
     this.#regions = new RegionDirectory(this.#turn, { ...placed, admin: this.#admin, growth: this.#growth });
+    this.#upgrade = new Upgrade(this.#turn, { ...placed, onChange: () => this.#regions.changed() });
     this.#voters = new VotingRegions(this.#turn, placed);
-    this.#router = new RequestRouter(this.#turn, {
-      ...placed,
+    this.#router = this.#newRouter(peerRequests);
+    this.#admin.membersChanged();
+    for (const partition of this.#partitions) partition.replay();
+    // Requests may come before the first tick, and what is left here of a partition that has moved away is old.
+    this.#places.tick();
+  }
+
+  #newRouter(peerRequests: PeerRequests): RequestRouter {
+    return new RequestRouter(this.#turn, {
+      partitions: this.#partitions,
+      places: this.#places,
       peerRequests,
       transactions: this.#transactions,
       quorumless: this.#quorumless,
@@ -131,13 +145,10 @@ export class Replica {
       regions: this.#regions,
       growth: this.#growth,
       voters: this.#voters,
+      upgrade: this.#upgrade,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
       onSeen: (seen) => this.#regions.seenElsewhere(seen),
     });
-    this.#admin.membersChanged();
-    for (const partition of this.#partitions) partition.replay();
-    // Requests may come before the first tick, and what is left here of a partition that has moved away is old.
-    this.#places.tick();
   }
 
   #openAll(): void {
@@ -160,7 +171,10 @@ export class Replica {
         this.#transactions.applied(partition, batch);
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
-        if (partition.id === 0) this.#announceHistory();
+        if (partition.id === 0) {
+          this.#announceHistory();
+          this.#upgrade.applied();
+        }
         this.#regions.applied();
         this.#stampsAhead += batch.stampsAhead;
         for (const conflict of batch.conflicts) countConflict(this.#conflicts, conflict);
@@ -168,6 +182,7 @@ export class Replica {
       },
       onInstalled: (partition) => {
         this.#watches.installed(partition);
+        this.#upgrade.applied();
         this.#regions.changed();
         this.#regions.applied();
         this.#admin.membersChanged();
@@ -223,6 +238,8 @@ export class Replica {
 
   receive(from: NodeId, message: PeerMessage, now: Now): void {
     this.#turn.now = now;
+    if (this.#turn.versions.isTooOld(from)) return;
+    if (message.kind === 'announcement') return this.#upgrade.receive(from, message.fields);
     if (message.kind === 'clockAsk') return this.#turn.clocks.asked(from, message.sentMs);
     if (message.kind === 'clock') {
       this.#turn.roundTrips.measured(from, message.sentMs);
@@ -252,11 +269,13 @@ export class Replica {
     if (!this.#keyReads.receive(partition, from, message)) partition.receive(from, message);
   }
 
-  /** A connection to `node` is up, over which messages can be sent. It says that it understands `features`. */
-  peerUp(node: NodeId, now: Now, features: ReadonlySet<string> = new Set()): void {
+  /** A connection to `node` is up. `features` are the words of its handshake. */
+  peerUp(node: NodeId, now: Now, features: ReadonlySet<string>): void {
     this.#turn.now = now;
     this.#turn.connected.add(node);
     this.#turn.featuresOf.set(node, features);
+    this.#turn.versions.peerUp(node, releaseOf(features));
+    this.#upgrade.tell(node);
     this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
     this.#turn.schedule.alertAll();
     for (const partition of this.#partitions) partition.peerUp(node);
@@ -270,6 +289,7 @@ export class Replica {
     this.#turn.now = now;
     if (!this.#turn.connected.delete(node)) return;
     this.#turn.featuresOf.delete(node);
+    this.#turn.versions.peerDown(node);
     this.#turn.roundTrips.peerDown(node);
     this.#turn.schedule.alertAll();
     for (const partition of this.#partitions) partition.peerDown(node, reset);
@@ -400,6 +420,7 @@ export class Replica {
     this.#leaders.connectivity.tick(this.#admin.members);
     this.#leaders.tick();
     this.#regions.tick();
+    this.#upgrade.tick();
     this.#voters.tick();
     this.#watches.tick();
     this.#router.subRequests.tick();
@@ -503,9 +524,13 @@ export class Replica {
     return this.#turn.otherWriters.msSince(partition);
   }
 
-  /** The features that the region's logs and state depend on, as far as this node has applied them. */
-  featuresInUse(): readonly string[] {
-    return this.#partitions.flatMap(({ state }) => [...state.header.features]);
+  /** The oldest release that may connect to this node. */
+  get clusterVersion(): Release {
+    return this.#turn.versions.cluster.release;
+  }
+
+  upgradeStatus(): UpgradeStatus {
+    return this.#upgrade.status();
   }
 
   get isRemoved(): boolean {
@@ -541,6 +566,7 @@ export class Replica {
         this.#voters.messenger.malformedCount +
         ofPartitions.region_frames_malformed_total,
       conflicts_dropped_total: this.#conflictsDropped,
+      cluster_version: this.#host.regionState.header.clusterVersion.release,
       region_synchronized: this.#turn.isSynchronized ? 1 : 0,
       region_stamps_ahead_total: this.#stampsAhead,
       clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,

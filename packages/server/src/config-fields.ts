@@ -49,6 +49,7 @@ export interface ServerConfig {
   readonly join: boolean;
   readonly autoJoin: boolean;
   readonly history: boolean;
+  readonly clusterVersion: '0.3' | '0.4';
   readonly regions: readonly RegionAddress[];
   readonly link: LinkKind;
   readonly natsServers: readonly string[];
@@ -254,7 +255,13 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'boolean',
     z.boolean(),
     true,
-    'A new region records history, so it cannot run 0.2. In an existing region, use skerry history enable or disable.',
+    'A new region records history. In an existing region, use skerry history enable or disable.',
+  ),
+  clusterVersion: optional(
+    'text',
+    z.enum(['0.3', '0.4']),
+    '0.4',
+    'With 0.3, a new region writes the formats of 0.3 until skerry upgrade finalize, so it can join a cluster that is not finalized.',
   ),
   regions: optional(
     'regions',

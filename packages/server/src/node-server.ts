@@ -1,11 +1,19 @@
 import { nodeId, regionId, type NodeId } from '@skerry/base';
 import type { ErrorCode } from '@skerry/protocol';
-import { features, type DirectoryEntry, type NodeStatus, type RequestHandle } from '@skerry/replica';
+import {
+  handshakeWords,
+  previousRelease,
+  releaseText,
+  type DirectoryEntry,
+  type NodeStatus,
+  type RequestHandle,
+} from '@skerry/replica';
 import { type ServerTls } from '@skerry/sockets';
 import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from './admin/face.ts';
 import { KeptRules } from './access/kept-rules.ts';
 import { NodeAccess } from './access/node-access.ts';
+import { upgradeWarnings } from './admin/upgrade.ts';
 import { addRelay } from './admin/relay.ts';
 import { factsOf, reportNews } from './admin/reporter.ts';
 import { BackgroundScrub } from './background.ts';
@@ -208,7 +216,8 @@ export class NodeServer {
 
   /** What this node tells its peers of itself, at the moment. */
   get features(): readonly string[] {
-    const words = [...features, ...this.#frontEnds.words];
+    const version = `cluster-version=${releaseText(this.#replica?.clusterVersion ?? previousRelease)}`;
+    const words = [...handshakeWords, version, ...this.#frontEnds.words];
     if (this.#mesh === null && this.#bootstrapCheck !== null) return [...words, this.#bootstrapCheck.word];
     if (!this.#joins) return words;
     return [...words, emptyWords.waits, ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : [])];
@@ -260,6 +269,7 @@ export class NodeServer {
       link: (effects) => this.#links?.carryOut(effects),
       onDirectory: (entries) => this.#setDirectory(entries),
       onRegions: (entries) => {
+        this.#mesh?.rejectOldPeers();
         this.#links?.setRegions(entries);
         this.#gateway.setRegions(entries);
       },
@@ -273,7 +283,7 @@ export class NodeServer {
       contacts: contactsOf(config),
       incarnations: new Incarnations(storage),
       isMember: (node) => mayBeMember(node, replica.status(), this.#directory),
-      requiredFeatures: () => replica.featuresInUse(),
+      clusterVersion: () => replica.clusterVersion,
       limits: config.peerLimits,
       events: {
         peerUp: (node, theirs) => loop.peerUp(node, theirs),
@@ -442,8 +452,10 @@ export class NodeServer {
   #describe(): object {
     const { config, version, storage } = this.#parts;
     const { replica, incarnation } = storage.identity;
+    const upgrade = this.#replica?.upgradeStatus() ?? null;
     return {
       version,
+      upgrade,
       cluster: config.cluster,
       region: config.region,
       replica,
@@ -452,7 +464,11 @@ export class NodeServer {
       uptimeSeconds: Math.round(process.uptime()),
       stopping: this.#stopped !== null,
       exposed: this.#exposure(),
-      warnings: [...(this.#replica?.placementWarnings() ?? []), ...(this.#links?.warnings() ?? [])],
+      warnings: [
+        ...(this.#replica?.placementWarnings() ?? []),
+        ...(this.#links?.warnings() ?? []),
+        ...upgradeWarnings(upgrade),
+      ],
       notReady: this.#standing.absence?.detail ?? null,
       clients: this.#gateway.connectionCount,
       connectedPeers: this.#mesh?.connected() ?? [],

@@ -1,6 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkEffects, LinkEvents, RegionContacts, RegionDirectoryEntry } from '@skerry/replica';
 import type { Logger } from 'pino';
+import { rejectionWarning } from './admin/upgrade.ts';
 import type { ServerConfig } from './config.ts';
 import type { MakeLink, NodeLink } from './links/node-link.ts';
 import { VersionGate } from './links/version-gate.ts';
@@ -29,7 +30,9 @@ export class LinkedRegions {
   readonly gate: VersionGate;
   readonly #up: Set<RegionId> = new Set();
   readonly #cut: Set<RegionId> = new Set();
+  readonly #log: Logger;
   #known: readonly RegionId[] = [];
+  #rejections: ReadonlyMap<RegionId, string> = new Map();
 
   constructor(make: (events: LinkEvents) => NodeLink, events: LinkEvents, log: Logger) {
     const gate = new VersionGate(events, {
@@ -38,6 +41,7 @@ export class LinkedRegions {
       onRejected: (region, detail) => this.carrier.reportRejection(region, detail),
     });
     this.gate = gate;
+    this.#log = log;
     this.carrier = make({
       receive: (from, frame) => gate.receive(from, frame),
       entries: (batch) => gate.entries(batch),
@@ -66,6 +70,19 @@ export class LinkedRegions {
     this.#known = others.map(({ region }) => region);
     const isStranded = entries.some(({ stranded }) => stranded === true);
     this.carrier.link.setRegions(isStranded ? [] : others.map(contactsOf));
+    this.#reportRejections(others);
+  }
+
+  #reportRejections(entries: readonly RegionDirectoryEntry[]): void {
+    const before = this.#rejections;
+    this.#rejections = new Map(entries.flatMap(({ region, rejection }) => (rejection ? [[region, rejection]] : [])));
+    for (const [region, detail] of this.#rejections) {
+      if (before.get(region) === detail) continue;
+      this.#log.warn({ region, code: 'PROTOCOL_VERSION', detail }, 'rejected a region');
+      this.carrier.reportRejection(region, detail);
+    }
+    for (const region of before.keys())
+      if (!this.#rejections.has(region)) this.#log.info({ region }, 'accepted a region that was upgraded');
   }
 
   /** All that are linked, and whether they are up. */
@@ -73,12 +90,14 @@ export class LinkedRegions {
     return this.#known.map((region) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
   }
 
-  /** The link's error, in the form that `skerry status` and the console show. */
+  /** The link's error and the regions of unsupported releases, in the form that `skerry status` and the console show. */
   warnings(): { readonly what: string; readonly todo: string }[] {
     const error = this.carrier.error();
-    if (error === null) return [];
+    const rejected = this.gate.rejections().map(({ region, detail }) => rejectionWarning(region, detail));
+    if (error === null) return rejected;
     return [
       { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },
+      ...rejected,
     ];
   }
 

@@ -1,12 +1,6 @@
 import { assertPresent, Latencies, Latency, NumberTable } from '@skerry/base';
 import { parseTicket, partitionOf, partitionOfQueue, queueOf, type RequestMessage } from '@skerry/protocol';
-import {
-  type Answer,
-  type ClientRequest,
-  type NodeAnswer,
-  type Effects,
-  type RequestHandle,
-} from '@skerry/replica';
+import { type Answer, type ClientRequest, type NodeAnswer, type Effects, type RequestHandle } from '@skerry/replica';
 import { isAdministration, keysNamedBy } from './access/decide.ts';
 import { authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
@@ -68,9 +62,7 @@ export class OpenRequests {
   readonly #queues: AdmissionQueue<OpenRequest>[] = [];
   /** HTTP requests have no lasting connection, so all those of one caller count as one client. */
   readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
-  readonly #watches = new WatchRights(
-    (watch) => this.#restart(watch),
-  );
+  readonly #watches = new WatchRights((watch) => this.#restart(watch));
   readonly #changes = new OpenChanges();
   /** From the request to its response, by operation. Watches have none. */
   readonly latencies: Latencies = new Latencies();

@@ -134,6 +134,7 @@ export async function startServer(
         {
           ...options,
           history: config.history,
+          keepsPreviousVersion: config.clusterVersion === '0.3',
           hasFrontEnd,
           isSoleVoter,
           isNewRegion: order === 'newRegion',

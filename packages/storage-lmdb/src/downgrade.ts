@@ -1,4 +1,4 @@
-import { downgradeObstacles, storedFeatures, type StorageReader } from '@skerry/replica';
+import { downgradeObstacles, isFinalizedStorage, storedFeatures, type StorageReader } from '@skerry/replica';
 import { decodeJournalBatch } from './journal/batch.ts';
 import { removeJournal } from './journal/carry-over.ts';
 import { FolderDisk } from './journal/disk.ts';
@@ -10,16 +10,16 @@ import { openFolder, type OpenFolder } from './open-folder.ts';
 import { tellingOfRoom } from './open-storage.ts';
 
 export type Downgrade =
-  /** Nothing was changed. Each obstacle names a feature that 0.2 cannot read. */
-  | { readonly kind: 'refused'; readonly obstacles: readonly string[] }
-  /** Version 0.2 opens the directory as it is, and 0.1 cannot. */
-  | { readonly kind: 'unchanged' }
-  /** The directory has format 7, which both 0.1 and 0.2 open. */
+  /** The cluster is finalized, so no earlier release can open the directory. Nothing was changed. */
+  | { readonly kind: 'refused' }
+  /** Version 0.3 opens the directory as it is, and 0.1 cannot. Each obstacle names a feature that 0.2 cannot read. */
+  | { readonly kind: 'unchanged'; readonly obstacles: readonly string[] }
+  /** The directory has format 7, which every release opens. */
   | { readonly kind: 'converted' };
 
 /**
- * Prepares a stopped node's directory for version 0.2. A directory that uses no feature at all is converted for 0.1 as well: that is
- * how a node returns to a 0.1 region that has rejected it. Throws as `openStorage` does.
+ * Checks that version 0.3 can open a stopped node's directory. A directory that uses no feature at all is converted for 0.1 as well: that
+ * is how a node returns to a 0.1 region that has rejected it. Throws as `openStorage` does.
  */
 export async function downgradeFolder(folder: string): Promise<Downgrade> {
   const [{ environment, unlock }, outcome] = await openFolder(
@@ -32,10 +32,10 @@ export async function downgradeFolder(folder: string): Promise<Downgrade> {
 }
 
 async function downgrade(opened: OpenFolder): Promise<Downgrade> {
-  const used = storedFeatures(await readOnlyView(opened));
-  const obstacles = downgradeObstacles(used);
-  if (obstacles.length > 0) return { kind: 'refused', obstacles };
-  if (used.size > 0) return { kind: 'unchanged' };
+  const view = await readOnlyView(opened);
+  if (isFinalizedStorage(view)) return { kind: 'refused' };
+  const used = storedFeatures(view);
+  if (used.size > 0) return { kind: 'unchanged', obstacles: downgradeObstacles(used) };
   await removeJournal(opened).catch(
     tellingOfRoom(opened, 'for the contents of its journal and its uncompressed values'),
   );

@@ -118,8 +118,9 @@ function runRegions(linkHasLog: boolean): Map<string, Uint8Array> {
   const records = new Map<string, Uint8Array>();
   for (const region of world.regions) {
     for (const name of world.world(region).names) {
-      const [partition] = world.world(region).replica(name).partitionsForTests;
-      partition?.turn.saveState();
+      const replica = world.world(region).replica(name);
+      const [partition] = replica.partitionsForTests;
+      if (partition !== undefined) replica.saveApplied(partition.turn.now);
       for (const { key, value } of partition?.turn.store.scan({ from: '', to: '~' }) ?? [])
         records.set(key, value.slice());
     }

@@ -5,6 +5,7 @@ import { Line } from '../../lib/line.ts';
 import { ask, problemOf, rejectionOf, type Provocation } from './provocation.ts';
 
 const counted = 'client_request_errors_total';
+const jsonPost = { method: 'POST', headers: { 'content-type': 'application/json' } };
 const alone = { alone: true } as const;
 
 /** What the HTTP faces add. */
@@ -118,15 +119,25 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   UPGRADE_FIRST: [
     {
-      what: 'a bounded counter, where a region has never said that it can read one',
+      what: 'finalizing while a region is unreachable',
       // Nobody listens at the discard port.
       on: { config: { regions: [{ region: 'region-2', urls: ['ws://127.0.0.1:9'] }] } },
       provoke: (node) =>
-        problemOf(`${node.httpUrl}/v1/bounded/k`, {
-          method: 'POST',
-          headers: { 'content-type': 'application/json' },
-          body: '{"add":1}',
-        }),
+        problemOf(`${node.server.adminUrl}/admin/upgrade?timeout=1000`, { ...jsonPost, body: '{"finalize":true}' }),
+      counted: 'admin_request_errors_total',
+    },
+  ],
+  CROSS_PARTITION: [
+    {
+      what: 'a key with a lease of another partition',
+      on: { config: { partitions: 4 } },
+      provoke: async ({ httpUrl }) => {
+        const granted = await fetch(`${httpUrl}/v1/leases`, { ...jsonPost, body: '{"key":"a","ttlMs":60000}' });
+        const { lease } = (await granted.json()) as { lease: string };
+        const put = (key: string) => problemOf(`${httpUrl}/v1/kv/${key}?lease=${lease}`, { method: 'PUT', body: 'v' });
+        const codes = await Promise.all(['b', 'c', 'd', 'e'].map(put));
+        return codes.find((code) => code !== 'another status') ?? 'no error';
+      },
       counted,
     },
   ],

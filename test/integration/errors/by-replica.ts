@@ -113,21 +113,6 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
   ],
-  CROSS_PARTITION: [
-    {
-      what: 'ten keys in four partitions, where a region has never announced support for it',
-      // Nobody listens at the discard port.
-      on: { config: { partitions: 4, regions: [{ region: 'region-2', urls: ['ws://127.0.0.1:9'] }] } },
-      provoke: (node) =>
-        codeOf(node, {
-          kind: 'txn',
-          compares: [],
-          then: Array.from({ length: 10 }, (_, i) => ({ kind: 'set', key: `k${i}`, value: byte }) as const),
-          otherwise: [],
-        }),
-      counted,
-    },
-  ],
   WRONG_TYPE: [
     {
       what: 'adding to a counter that is a register',

@@ -34,7 +34,7 @@ function statusCommand(context: CliContext): Command {
 }
 
 function enableCommand(context: CliContext): Command {
-  const command = subcommand('enable', 'start recording history; the region can then no longer be downgraded to 0.2');
+  const command = subcommand('enable', 'start recording history');
   return onSession<CallFlags>(context, command, async (session, flags) => {
     reportIfHomeIsDown(session);
     return printStatus(session, await session.db.history.setEnabled(true, callOptions(flags, session.terminal)));

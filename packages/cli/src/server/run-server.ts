@@ -57,7 +57,7 @@ export async function runServer(config: ServerConfig, options: RunServerOptions)
   }
 }
 
-/** Prepares the data directory of a stopped node for version 0.2. Resolves to the exit code. */
+/** Reports which earlier releases can open the data directory of a stopped node. Resolves to the exit code. */
 export async function downgrade(config: ServerConfig, options: RunServerOptions): Promise<number> {
   const { terminal } = options;
   const directory = visible(config.dataFolder);
@@ -69,18 +69,21 @@ export async function downgrade(config: ServerConfig, options: RunServerOptions)
   }
   if (outcome.kind === 'refused') {
     terminal.err(
-      `skerry: ${config.node} cannot be downgraded: ${directory} uses features that version 0.2 cannot read\n` +
-        outcome.obstacles.map((obstacle) => `  ${visible(obstacle)}.\n`).join('') +
-        'Nothing was changed. Start this version again. To move the keys to a new 0.2 cluster, use skerry kv export and ' +
-        'skerry kv import (docs/upgrading.md).\n',
+      `skerry: ${config.node} cannot be downgraded: the cluster version of ${directory} is 0.4, which 0.3 cannot read\n` +
+        'Nothing was changed. Start this version again. To move the data to a new 0.3 cluster, use skerry backup save and ' +
+        'skerry backup restore (docs/upgrading.md).\n',
     );
     return 1;
   }
-  terminal.out(
-    outcome.kind === 'converted'
-      ? `${directory} has format ${formatWithoutJournal} and is ready for version 0.2 or 0.1\n`
-      : `${directory} is ready for version 0.2 and needed no conversion. Version 0.1 cannot open it\n`,
-  );
+  if (outcome.kind === 'converted')
+    terminal.out(`${directory} has format ${formatWithoutJournal} and is ready for version 0.3, 0.2 or 0.1\n`);
+  else if (outcome.obstacles.length === 0)
+    terminal.out(`${directory} is ready for version 0.3 or 0.2 and needed no conversion. Version 0.1 cannot open it\n`);
+  else
+    terminal.out(
+      `${directory} is ready for version 0.3 and needed no conversion. Versions 0.2 and 0.1 cannot open it:\n` +
+        outcome.obstacles.map((obstacle) => `  ${visible(obstacle)}.\n`).join(''),
+    );
   return 0;
 }
 

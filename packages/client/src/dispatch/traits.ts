@@ -68,6 +68,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'addRegion':
     case 'evictRegion':
     case 'forceVoters':
+    case 'finalizeUpgrade':
     case 'setLockRegion':
       return { ...other, repeatable: false, patient: true };
     case 'program':

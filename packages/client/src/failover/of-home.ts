@@ -47,6 +47,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'regions':
     case 'voters':
     case 'forceVoters':
+    case 'finalizeUpgrade':
     case 'receipt':
     case 'resolve':
     case 'addRegion':

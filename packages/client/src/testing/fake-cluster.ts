@@ -211,6 +211,7 @@ export class FakeCluster {
         if (!this.mute.has(node)) send({ kind: 'pong', nonce: message.nonce });
         return;
       case 'dropped':
+      case 'features':
         return;
       case 'cancel':
         if (![knowsLaterTypes.requestId, knowsAddedFields.requestId].includes(message.requestId))

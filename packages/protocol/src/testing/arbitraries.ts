@@ -179,6 +179,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   programOperation,
   fc.record({ kind: kind('purge'), key: text }),
   fc.record({ kind: kind('historyStatus') }),
+  fc.record({ kind: kind('finalizeUpgrade') }),
   fc.record({ kind: kind('setHistory'), enabled: fc.boolean() }),
 );
 
@@ -217,6 +218,7 @@ export const clientMessages: fc.Arbitrary<ClientMessage> = fc.oneof(
   },
   { weight: 1, arbitrary: fc.record({ kind: kind('cancel'), requestId }) },
   { weight: 1, arbitrary: fc.record({ kind: kind('ping'), nonce: requestId }) },
+  { weight: 1, arbitrary: fc.record({ kind: kind('features'), features: fc.array(text) }) },
   { weight: 1, arbitrary: fc.record({ kind: kind('dropped'), count: uint }) },
 );
 

@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
-import { leasedBy } from '../state/leases/lease-mark.ts';
-import { bytesToDecode, viewKeyRecord } from '../state/values/key-record.ts';
+import { leasedBy } from '../state/leases/lease-owner.ts';
+import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 
 /** Records that one step looks at: a few milliseconds of work. */
 const stepRecords = 1_024;
@@ -18,8 +18,7 @@ export function* leasedKeys(partitions: readonly Partition[], region: RegionId):
       after = null;
       for (const { key: place, value: record } of state.keyRecords({ from, to: userTo, limit: stepRecords })) {
         const key: string = place.slice(userFrom.length);
-        // Only registers can be attached to a lease, and other types are slow to decode.
-        const origin = bytesToDecode(record) === 0 ? leasedBy(key, viewKeyRecord(record).value) : null;
+        const origin = mayBeLeased(record) ? leasedBy(key, viewKeyRecord(record)) : null;
         if (origin !== null && state.header.origins.get(origin)?.region === region) found.push(key);
         after = `${key}\0`;
       }

@@ -2,7 +2,6 @@ import type { RegionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame } from '../regions/link-message.ts';
-import { features, featuresLog, } from '../state/features.ts';
 import { peersOf } from '../state/lock-regions/stored.ts';
 import { numberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
 import type { Asking } from '../turn/asking.ts';
@@ -11,6 +10,8 @@ import type { Refusal } from '../turn/validate.ts';
 import type { Admin } from './admin.ts';
 import { Gauge } from './gauge.ts';
 import { frontEndIn } from './lock-regions.ts';
+import { isFinalized } from '../state/cluster-version.ts';
+import { featuresPull } from '../state/legacy/features-log.ts';
 
 const againMs = 500;
 
@@ -65,7 +66,10 @@ export class Growth {
     // So that all regions copy at the same time. Any frame of the new slices would do.
     this.#toldMs = now.monoMs;
     const number = numberOf({ id: first.id, modulus: wanted }, slices.roots);
-    const frame = encodeLinkFrame(number, { kind: 'pull', origin: featuresLog, from: features.length, again: false });
+    const message = isFinalized(first.state.header.clusterVersion)
+      ? ({ kind: 'announcement', fields: { clusterVersion: first.state.header.clusterVersion } } as const)
+      : featuresPull(false);
+    const frame = encodeLinkFrame(number, message);
     for (const region of first.state.header.regions.keys()) link.send(region, frame);
   }
 

@@ -113,6 +113,7 @@ export class RegionDirectory {
         evicted,
         nodes,
         urls,
+        ...this.#rejectionOf(region),
       })),
       ...configured.map(({ region, urls }) => ({ region, self: false, evicted: false, nodes: [], urls })),
     ];
@@ -216,6 +217,11 @@ export class RegionDirectory {
       }),
     };
     return [own, ...Array.from(this.#records().values(), (record) => this.#statusOf(record))];
+  }
+
+  #rejectionOf(region: RegionId): Pick<RegionDirectoryEntry, 'rejection'> {
+    const rejection = this.#turn.regionVersions.rejectionOf(region);
+    return rejection === null ? {} : { rejection };
   }
 
   #hasRoomFor(region: RegionId): boolean {

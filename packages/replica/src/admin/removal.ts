@@ -40,7 +40,6 @@ export class Removal {
     this.#toldMs = now.monoMs;
     const { applied } = (this.#partitions[0] as Partition).state;
     for (const peer of connected)
-      if (!members.some(({ node }) => node === peer))
-        this.#turn.send(peer, { kind: 'removed', index: applied });
+      if (!members.some(({ node }) => node === peer)) this.#turn.send(peer, { kind: 'removed', index: applied });
   }
 }

@@ -5,6 +5,7 @@ import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { ClusterTime } from './cluster-time.ts';
+import type { MemberRelease } from '../turn/announcement.ts';
 
 interface Hosted {
   readonly state: StateMachine;
@@ -30,6 +31,24 @@ export class RegionState {
   /** The other regions. */
   get regions(): ReadonlyMap<RegionId, RegionRecord> {
     return this.header.regions;
+  }
+
+  /** The names of the other regions, including those that are configured and not recorded yet. */
+  otherRegions({ withEvicted }: { readonly withEvicted: boolean }): RegionId[] {
+    const { region: own, regions: configured } = this.#turn.options;
+    const all = new Set([...this.regions.keys(), ...configured.map(({ region }) => region)]);
+    return [...all].filter((region) => region !== own && (withEvicted || this.regions.get(region)?.evicted !== true));
+  }
+
+  /** The region's members with their releases. A new region has only its voters, until it has recorded them. */
+  memberReleases(): MemberRelease[] {
+    const { state } = this.#partitions[0] as Hosted;
+    const { options, versions } = this.#turn;
+    const names = new Set([...state.members.all().map(({ node }) => node), ...state.header.config.voters]);
+    return Array.from(names, (node) => {
+      const isReachable = node === options.node || this.#turn.canReach(node);
+      return { node, release: isReachable ? versions.releaseOf(node) : null };
+    });
   }
 
   get history(): Readonly<Pick<HistoryFacts, 'generation' | 'isEnabled'>> {

@@ -58,7 +58,7 @@ class Node {
   }
 
   records(): string[] {
-    return [...this.storage.scan({ from: '', to: '\uffff' })].map(({ key }) => key);
+    return [...this.storage.scan({ from: 'w/', to: 'w0' })].map(({ key }) => key);
   }
 
   #newTurn(): Turn {

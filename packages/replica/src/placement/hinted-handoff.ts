@@ -62,7 +62,8 @@ export class HintedHandoff {
     const { operation } = request;
     const { onAnswer, onNothing } = callbacks;
     const nextMs = this.#turn.now.monoMs + readAgainMs;
-    const r = 1 + [...(this.#parts.partitions[id] as Partition).keepers(Math.max(hintNodeCount, operation.r ?? 1))].length;
+    const r =
+      1 + [...(this.#parts.partitions[id] as Partition).keepers(Math.max(hintNodeCount, operation.r ?? 1))].length;
     const waitMs = Math.max(viewMsMax, Math.ceil(2 * this.#turn.roundTrips.slowestMs));
     const timeoutMs = Math.min(request.timeoutMs ?? waitMs, waitMs);
     const finish = (answer: Answer): void => {

@@ -55,8 +55,7 @@ export class Mover {
     this.#plannedMs = now.monoMs;
     this.#noteAway(members);
     const { table } = this.#places;
-    const commands =
-      table === null ? this.#begin(members) : this.#next(table, members);
+    const commands = table === null ? this.#begin(members) : this.#next(table, members);
     if (commands.length > 0) first.proposals.proposeTogether(commands);
   }
 

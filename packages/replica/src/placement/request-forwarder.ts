@@ -11,7 +11,7 @@ import type { Turn } from '../turn/turn.ts';
 import { behindOf, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
-import { afterOf, consistentKeysOf, isKeyRead, isLocalWrite, shortened, } from './scope.ts';
+import { afterOf, consistentKeysOf, isKeyRead, isLocalWrite, shortened } from './scope.ts';
 import type { SubRequestServer, SubRequest } from './sub-requests.ts';
 
 const tryAgainMs = 25;

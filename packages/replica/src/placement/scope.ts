@@ -88,6 +88,7 @@ export function scopeOf(
     case 'changeMembers':
     case 'splitPartitions':
     case 'setHistory':
+    case 'finalizeUpgrade':
     case 'lockRegions':
     case 'setLockRegion':
       return [];

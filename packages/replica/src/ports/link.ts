@@ -68,6 +68,8 @@ export interface RegionDirectoryEntry {
   /** Of the own region: this node has reached no leader for a while, so frames that come to it are lost. */
   readonly stranded?: true;
   readonly evicted: boolean;
+  /** Why the versions of the two regions keep them from replicating. */
+  readonly rejection?: string;
   readonly nodes: readonly {
     readonly node: NodeId;
     readonly peerUrl: string;

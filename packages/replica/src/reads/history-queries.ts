@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import { stampToText, valueType } from '@skerry/crdt';
+import { equalStamps, stampToText, valueStamp, valueType } from '@skerry/crdt';
 import type { Answer, HistoryEntry, HistoryOperation, RangeEntry, RangeOperation } from '@skerry/api';
 import type { Version } from '../state/history/chunk.ts';
 import { restoreGap, type HistoryFacts } from '../state/history/facts.ts';
@@ -219,13 +219,15 @@ function entryOf({ partition, header }: StateMachine, { change, version }: Histo
 
 function baselineEntry(state: StateMachine, key: string, version: Version): HistoryEntry {
   const { modRevision: revision, stamp } = version;
+  const current = state.values.read(key);
+  const isCurrent = current !== null && equalStamps(valueStamp(current.value), stamp);
   const change = {
     key,
     revision,
     wallMs: stamp.wallMs,
     region: null,
     writer: null,
-    note: null,
+    note: isCurrent ? (current.attributes?.note ?? null) : null,
     deletedAs: null,
     previous: null,
   };

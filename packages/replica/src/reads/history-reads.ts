@@ -6,7 +6,7 @@ import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
-import { answerQuery, } from './history-queries.ts';
+import { answerQuery } from './history-queries.ts';
 import { readInterval, readKey, whenReadable, whenWithoutQuorum, type Held } from './interval-reads.ts';
 import { whenLinearized } from './lists.ts';
 import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';

@@ -16,7 +16,10 @@ export const severalCounters = {
 } as const;
 
 /** Why the region cannot serve such an operation; null: it can, once its history has begun. */
-export function refusalOfRevisions({ turn, regionState }: PartitionCore): (Refusal & { readonly kind: 'error' }) | null {
+export function refusalOfRevisions({
+  turn,
+  regionState,
+}: PartitionCore): (Refusal & { readonly kind: 'error' }) | null {
   if (turn.slices.count > 1) return severalCounters;
   return regionState.wantsHistory || turn.options.hasFrontEnd === true ? null : historyDisabled;
 }

@@ -1,12 +1,13 @@
 import type { RegionId } from '@skerry/base';
 import { isTombstone, valueDigest, type Digest } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
-import { encoded, keyValue } from '../state/record.ts';
 import { userRange } from '../state/stored.ts';
 import { bucketOf } from '../state/values/digests.ts';
 import { bytesToDecode, decodeKeyRecord } from '../state/values/key-record.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/pace.ts';
+import { isFinalized } from '../state/cluster-version.ts';
+import { encodeExchanged } from '../state/values/attributes.ts';
 
 /** One page of an answer: keys looked at, and how much of them was decoded for that; keys told. */
 const scanCountMax = 20_000;
@@ -29,10 +30,7 @@ export class ExchangeAnswers {
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #told: Map<RegionId, Told> = new Map();
 
-  constructor(
-    partition: PartitionCore,
-    send: (to: RegionId, message: LinkMessage) => void,
-  ) {
+  constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
     this.#send = send;
   }
@@ -95,13 +93,15 @@ export class ExchangeAnswers {
     let bytes = 0;
     for (const key of message.keys) {
       const record = state.read(key);
-      const value = record === null ? null : encoded(keyValue, record.value, 256);
+      const value = record === null ? null : encodeExchanged(record);
       values.push({ key, value });
       bytes += key.length + (value?.length ?? 0);
       if (bytes > pace.answerBytes) break;
     }
     told.flow.sent(++told.count, bytes, monoMs);
-    this.#send(from, { kind: 'values', exchange: message.exchange, positions: state.regions.list(), values });
+    const { clusterVersion } = state.header;
+    const page = { kind: 'values', exchange: message.exchange, positions: state.regions.list(), values } as const;
+    this.#send(from, isFinalized(clusterVersion) ? { ...page, fields: { release: clusterVersion.release } } : page);
   }
 }
 

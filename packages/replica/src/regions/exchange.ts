@@ -233,7 +233,9 @@ export class Exchange {
     this.#drain(running);
   }
 
-  #onValues(running: Running, { values, positions }: Extract<LinkMessage, { kind: 'values' }>): void {
+  #onValues(running: Running, { values, positions, fields }: Extract<LinkMessage, { kind: 'values' }>): void {
+    // This partition could not store their attributes. It asks again, and has usually been finalized by then.
+    if ((fields?.release ?? 0) > this.#partition.state.header.clusterVersion.release) return;
     if (values.length === 0 || values.some(({ key }, index) => key !== running.wanted[index])) return;
     // Read before what that region has reported since: what was deleted may be forgotten here on its word. It is asked again.
     if (!running.isJoin && !this.#partition.state.regions.isCovered(running.with, takenPositions(positions))) return;

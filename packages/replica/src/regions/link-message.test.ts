@@ -37,6 +37,16 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
       accepted: { ballot: 4, voters: [] },
     },
   },
+  announcement: {
+    kind: 'announcement',
+    fields: {
+      clusterVersion: { release: 4, isOrdered: true },
+      lineage: 'upgraded',
+      hasCausalMerge: true,
+      members: [{ node: nodeId('n1'), release: 3 }],
+      regions: [r2],
+    },
+  },
   clockAsk: { kind: 'clockAsk', asker: replicaId(11), sentMs: 5 },
   clock: { kind: 'clock', asker: replicaId(11), sentMs: 5, wallMs: 1_000 },
   positionsAsk: { kind: 'positionsAsk', ...ofRound, after: [logPosition] },
@@ -110,7 +120,7 @@ describe('a link frame', () => {
     const frame = encodeLinkFrame(partitionId(0), message);
     for (let length = 0; length < frame.length; length++)
       expect(() => decodeLinkFrame(frame.subarray(0, length))).toThrow(DecodeError);
-    expect(() => decodeLinkFrame(Uint8Array.from([...frame, 0]))).toThrow(DecodeError);
+    expect(() => decodeLinkFrame(Uint8Array.from([...frame, 0, 0]))).toThrow(DecodeError);
     const older = Uint8Array.from(frame);
     older[0] = (frame[0] as number) - 1;
     expect(() => decodeLinkFrame(older)).toThrow(/unsupported link frame version/);

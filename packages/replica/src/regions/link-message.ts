@@ -11,7 +11,7 @@ import {
 } from '@skerry/base';
 import { stampZero, type CausalContext, type Digest, type Stamp } from '@skerry/crdt';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
-import { purgedKeysLayout, type PurgedKey } from '../state/history/purges.ts';
+import { purgedKeysLayout, type PurgedKey } from '../state/history/purged-key.ts';
 import { stageLayout } from '../state/legacy/records.ts';
 import {
   bool,
@@ -35,6 +35,9 @@ import { positionListLayout, type OriginPosition } from '../state/regions/region
 import { nodesLayout, outLayout } from '../state/regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { takenAwayLayout, type TakenAway } from '../state/values/taken-away.ts';
+import { featuresLog } from '../state/legacy/features-log.ts';
+import { tagged } from '../state/tagged.ts';
+import { announcementLayout, type Announcement } from '../turn/announcement.ts';
 
 /** A region as another one tells of it. */
 export interface RegionNews {
@@ -78,6 +81,7 @@ export type VoterMessage =
  */
 export type LinkMessage =
   | VoterMessage
+  | { readonly kind: 'announcement'; readonly fields: Announcement }
   | {
       readonly kind: 'heartbeat';
       /** The sender's own log; its length is its position in `positions`. */
@@ -146,7 +150,14 @@ export type LinkMessage =
       readonly exchange: number;
       readonly positions: readonly OriginPosition[];
       readonly values: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+      /** Only a finalized partition sends these, so 0.3 rejects its values. */
+      readonly fields?: ValuesFields;
     };
+
+interface ValuesFields {
+  /** The sender's cluster version. */
+  readonly release?: number;
+}
 
 const digest: Field<Digest> = {
   write: (w, { high, low }) => w.u32(high).u32(low),
@@ -174,6 +185,14 @@ function followedBy<T>(field: Field<T>, ...padding: readonly Field<void>[]): Fie
       for (const one of padding) one.read(r);
       return value;
     },
+  };
+}
+
+/** Tagged fields at the end of a message that 0.3 also knows. */
+function trailing<T>(fields: Field<T>): Field<T | undefined> {
+  return {
+    write: (w, value) => (value === undefined ? undefined : fields.write(w, value)),
+    read: (r) => (r.remaining === 0 ? undefined : fields.read(r)),
   };
 }
 
@@ -232,6 +251,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
       values: list(
         record<{ readonly key: string; readonly value: Uint8Array | null }>({ key: text, value: optional(bytes) }),
       ),
+      fields: trailing(tagged<ValuesFields>({ release: [1, count] })),
     },
   ],
   back: [14, { evictedAt: stamp }],
@@ -240,6 +260,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   clock: [25, { asker: replica, sentMs: count, wallMs: wide }],
   purgesAsk: [30, { exchange, after: text }],
   purges: [31, { exchange, after: text, purges: purgedKeysLayout }],
+  announcement: [32, { fields: announcementLayout }],
   voters: [voterCodes.first, { record: voterRecordLayout }],
   positionsAsk: [17, { ...ofRound, after: logPositions }],
   positions: [voterCodes.last, { ...ofRound, counts: bool, positions: logPositions }],
@@ -257,6 +278,11 @@ export function encodeLinkFrame(partition: PartitionId, message: LinkMessage): U
 export function partitionOfFrame(frame: Uint8Array): PartitionId | null {
   if (frame.length < 4 || frame[0] !== version) return null;
   return partitionId((frame[1] as number) * 256 + (frame[2] as number));
+}
+
+/** True for both forms of a region's announcement. They pass even between regions that do not replicate. */
+export function isAnnouncement(message: LinkMessage): boolean {
+  return message.kind === 'announcement' || (message.kind === 'pull' && message.origin === featuresLog);
 }
 
 /** True if the frame claims to hold a {@link VoterMessage}. */

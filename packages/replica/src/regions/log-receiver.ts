@@ -2,13 +2,14 @@ import { DecodeError, Slab, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes } from '../state/command.ts';
 import { Decoding, keysToDecodeOf } from '../state/decoding.ts';
-import { decodeEntryList } from '../state/regions/region-entry.ts';
+import { decodeEntryList, decodeRegionEntry } from '../state/regions/region-entry.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { Heard } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 import type { Positions } from '../state/regions/region-record.ts';
+import { isFinalized } from '../state/cluster-version.ts';
 
 /**
  * Entries and bytes of one origin proposed and not applied. All of them may be applied in one turn, which must stay well
@@ -33,6 +34,8 @@ interface Waiting {
   readonly entry: Uint8Array;
   /** See {@link Decoding}. */
   readonly keys: readonly string[];
+  /** The entry waits until this partition is finalized, because a replica of 0.3 could not apply it. */
+  readonly hasFields: boolean;
 }
 
 interface Source {
@@ -151,7 +154,8 @@ export class LogReceiver {
       for (const entry of entries) {
         // A view of a frame that others share.
         const own = this.#slab.copy(entry);
-        readable.push({ entry: own, keys: keysToDecodeOf(own) });
+        const decoded = decodeRegionEntry(own);
+        readable.push({ entry: own, keys: keysToDecodeOf(decoded), hasFields: decoded.fields !== undefined });
       }
     } catch (error) {
       this.#countMalformed(error);
@@ -356,16 +360,18 @@ export class LogReceiver {
       source.appliedMs = turn.now.monoMs;
     }
     if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;
+    const blocked = isFinalized(state.header.clusterVersion) ? -1 : source.waiting.findIndex((one) => one.hasFields);
+    const end = blocked < 0 ? source.waiting.length : blocked;
     let at = 0;
     while (
-      at < source.waiting.length &&
+      at < end &&
       source.proposed - applied + commandCountMax <= proposedCountMax &&
       source.inFlightBytes < proposedBytesMax
     ) {
       const entries: Uint8Array[] = [];
       const decoding = new Decoding(state.values.records);
       let bytes = 0;
-      while (at + entries.length < source.waiting.length && entries.length < commandCountMax) {
+      while (at + entries.length < end && entries.length < commandCountMax) {
         const { entry, keys } = source.waiting[at + entries.length] as Waiting;
         if (entries.length > 0 && bytes + entry.length > commandBytesMax) break;
         if (!decoding.hasRoomFor(keys)) break;

@@ -1,6 +1,6 @@
 import { ByteReader, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import { decodeCommand } from '../state/command.ts';
+import { codeOf, decodeCommand } from '../state/command.ts';
 import { regions as regionCommands } from '../state/commands/regions.ts';
 import { abroadFeature, safeEvictionFeature } from '../state/features.ts';
 import { isGone, isReplaced } from '../state/regions/ended-logs.ts';
@@ -12,7 +12,7 @@ const lookEveryMs = 2_000;
 /** Time for the remaining regions to pass each other what they have of a replaced log, and to complete its transactions. */
 const discardAfterMs = 30_000;
 
-const endingCodes: ReadonlySet<number | undefined> = new Set(
+const endingCodes: ReadonlySet<number> = new Set(
   [regionCommands.regionSet, regionCommands.retain, regionCommands.remote].map(({ code }) => code),
 );
 
@@ -22,7 +22,7 @@ const endingCodes: ReadonlySet<number | undefined> = new Set(
  */
 export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): boolean {
   const { header, regions } = state;
-  if (!endingCodes.has(bytes[0]) || header.features.has(safeEvictionFeature)) return false;
+  if (!endingCodes.has(codeOf(bytes)) || header.features.has(safeEvictionFeature)) return false;
   const command = decodeCommand(new ByteReader(bytes));
   let isNeeded = false;
   if (command.kind === 'regionSet') isNeeded = command.evicted && isAtStake(header.features);

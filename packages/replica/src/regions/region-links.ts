@@ -7,19 +7,25 @@ import type { Command } from '../state/command.ts';
 import { encodeEntryList } from '../state/regions/region-entry.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord, RegionReport } from '../state/regions/region-record.ts';
-import { Agreements } from './agreements.ts';
+import { Announcements, type AnnouncementMessage } from './announcements.ts';
 import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
 import { Exchange } from './exchange.ts';
-import { featuresLog, } from '../state/features.ts';
 import { Heard } from './heard.ts';
 import { LogReceiver } from './log-receiver.ts';
-import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
+import {
+  decodeLinkFrame,
+  encodeLinkFrame,
+  isAnnouncement,
+  partitionOfFrame,
+  type LinkMessage,
+} from './link-message.ts';
 import { isSwitchDue, startsOnCausalMerge } from './merge-rule.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
+import { currentRelease, previousRelease, type Release } from '../state/cluster-version.ts';
 
 const retainEveryMs = 500;
 const reconcileEveryMs = 200;
@@ -36,7 +42,7 @@ export class RegionLinks {
   readonly heard: Heard;
   readonly logReceiver: LogReceiver;
   readonly exchange: Exchange;
-  readonly agreements: Agreements;
+  readonly announcements: Announcements;
   readonly outbound: Outbound;
   readonly #partition: PartitionCore;
   readonly #answers: ExchangeAnswers;
@@ -69,10 +75,10 @@ export class RegionLinks {
     });
     this.#answers = new ExchangeAnswers(partition, send);
     this.#logSender = new LogSender(partition, send);
-    this.agreements = new Agreements(partition, send);
+    this.announcements = new Announcements(partition, send);
     this.outbound = new Outbound(partition, { heard: this.heard, send });
     this.#lostLogs = new LostLogs(partition, this.heard, send);
-    this.#returns = new Returns(partition, this.agreements, send);
+    this.#returns = new Returns(partition, this.announcements, send);
   }
 
   elected(): void {
@@ -107,7 +113,7 @@ export class RegionLinks {
   regionUp(region: RegionId): void {
     this.logReceiver.regionChanged(region);
     if (!this.#partition.isLeader || this.#partition.state.header.regions.get(region)?.outSince !== null) return;
-    this.agreements.announce(region);
+    this.announcements.announce(region);
     this.#heartbeat(region);
   }
 
@@ -130,14 +136,16 @@ export class RegionLinks {
       this.#partition.linkCounters.malformed++;
       return;
     }
-    const { state, isLeader } = this.#partition;
+    const { state, isLeader, turn } = this.#partition;
     if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
-    if (message.kind === 'heartbeat') return this.#onHeartbeat(from, message, frame);
-    if (message.kind === 'pull' && message.origin === featuresLog) {
-      this.agreements.heard(from, message);
-      if (isLeader) this.#tellFollowers(from, frame);
+    if (isAnnouncement(message)) {
+      this.announcements.heard(from, message as AnnouncementMessage);
+      if (isLeader)
+        this.#tellFollowers(from, frame, message.kind === 'announcement' ? currentRelease : previousRelease);
       return;
     }
+    if (message.kind === 'announcement' || !turn.regionVersions.isLinked(from)) return;
+    if (message.kind === 'heartbeat') return this.#onHeartbeat(from, message, frame);
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;
     if (message.kind === 'back') return this.#returns.back(record, message.evictedAt);
@@ -178,6 +186,7 @@ export class RegionLinks {
 
   batch(batch: LogBatch): void {
     this.#wake();
+    if (!this.#partition.turn.regionVersions.isLinked(batch.region)) return;
     if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition)) this.logReceiver.batch(batch);
   }
 
@@ -196,7 +205,7 @@ export class RegionLinks {
     this.logReceiver.tick();
     if (this.#isAwaited) this.logReceiver.bypassLateSources();
     this.exchange.tick();
-    this.agreements.tick();
+    this.announcements.tick();
     this.#lostLogs.tick();
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
@@ -279,6 +288,7 @@ export class RegionLinks {
   }
 
   #send(to: RegionId, message: LinkMessage): void {
+    if (!this.#partition.turn.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
     if (message.kind === 'entries' || message.kind === 'digests') this.#returns.shows();
     this.#partition.turn.link.send(to, encodeLinkFrame(linkNumberOf(this.#partition), message));
   }
@@ -328,10 +338,12 @@ export class RegionLinks {
     if (this.#partition.state.header.reseeding === null && !isSwitchDue(this.#partition)) this.exchange.begin(region);
   }
 
-  /** They answer questions about regions too, and one of them may lead soon. */
-  #tellFollowers(region: RegionId, frame: Uint8Array): void {
+  /** Followers report on other regions too, and may lead soon. Those before `release` cannot decode the frame. */
+  #tellFollowers(region: RegionId, frame: Uint8Array, release: Release = previousRelease): void {
     const { turn, id } = this.#partition;
-    for (const peer of turn.connected) turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
+    for (const peer of turn.connected)
+      if (release === previousRelease || (turn.versions.releaseOf(peer) ?? 0) >= release)
+        turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
   }
 
   /** What the other region says of its nodes, and of regions that this one has not heard of. */

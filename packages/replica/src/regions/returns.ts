@@ -4,7 +4,7 @@ import type { PartitionCore } from '../group/core.ts';
 import { goesByNames } from '../state/features.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
-import type { Agreements } from './agreements.ts';
+import type { Announcements } from './announcements.ts';
 import type { LinkMessage } from './link-message.ts';
 import { isSwitchDue } from './merge-rule.ts';
 
@@ -21,7 +21,7 @@ const fallenRetriesMax = 15;
  */
 export class Returns {
   readonly #partition: PartitionCore;
-  readonly #agreements: Agreements;
+  readonly #announcements: Announcements;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** When an evicted region first said that it lives. */
   readonly #back: Map<RegionId, { readonly evictedAt: Stamp; readonly sinceMs: number }> = new Map();
@@ -34,9 +34,13 @@ export class Returns {
   /** This leader has proposed the end of this log. */
   #ending: ReplicaId | null = null;
 
-  constructor(partition: PartitionCore, agreements: Agreements, send: (to: RegionId, message: LinkMessage) => void) {
+  constructor(
+    partition: PartitionCore,
+    announcements: Announcements,
+    send: (to: RegionId, message: LinkMessage) => void,
+  ) {
     this.#partition = partition;
-    this.#agreements = agreements;
+    this.#announcements = announcements;
     this.#send = send;
   }
 
@@ -68,7 +72,7 @@ export class Returns {
   isFallen(region: RegionId): boolean {
     const { now, options } = this.#partition.turn;
     const sinceMs = this.#fallen.get(region);
-    if (sinceMs === undefined || this.#agreements.goesByNames(region)) return false;
+    if (sinceMs === undefined || this.#announcements.goesByNames(region)) return false;
     return now.monoMs - sinceMs < fallenRetriesMax * options.timing.linkRetryMs;
   }
 
@@ -82,7 +86,7 @@ export class Returns {
   heardOfRegions(from: RegionId, { regions }: Heartbeat): void {
     const { state, turn } = this.#partition;
     const own = regions.find(({ region }) => region === turn.options.region);
-    if (own?.evicted === true && goesByNames(state.header) && this.#agreements.goesByNames(from))
+    if (own?.evicted === true && goesByNames(state.header) && this.#announcements.goesByNames(from))
       this.#send(from, { kind: 'back', evictedAt: own.changedAt });
   }
 
@@ -112,7 +116,7 @@ export class Returns {
     const isEnded = state.header.origins.get(origin)?.ended === true;
     if (isEnded || report?.origin === origin || (report === null && !isByNames)) {
       this.#newLogs.delete(region);
-      if (isEnded && this.#agreements.goesByNames(region)) this.#send(region, { kind: 'ended', origin });
+      if (isEnded && this.#announcements.goesByNames(region)) this.#send(region, { kind: 'ended', origin });
       return !isEnded;
     }
     const { monoMs } = turn.now;

@@ -5,7 +5,7 @@ import { consistentKeysOf } from '../placement/scope.ts';
 import { whenLinearized } from '../reads/lists.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import { readProgram, severalPartitions, withoutHistory } from '../state/commands/program.ts';
-import { scans, } from '../state/program/shape.ts';
+import { scans } from '../state/program/shape.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';

@@ -101,7 +101,11 @@ export class RequestRouter {
   }
 
   metrics(): Readonly<Record<string, number>> {
-    return { ...this.#serveStage.metrics(), requests_open: this.#open.size - this.#parkedCount, region_calls_waiting: this.#parkedCount };
+    return {
+      ...this.#serveStage.metrics(),
+      requests_open: this.#open.size - this.#parkedCount,
+      region_calls_waiting: this.#parkedCount,
+    };
   }
 
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */

@@ -1,12 +1,6 @@
 import { assertPresent, type PartitionId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
-import {
-  ticketText,
-  type Answer,
-  type ClientRequest,
-  type ReplicaErrorCode,
-  type WriteOperation,
-} from '@skerry/api';
+import { ticketText, type Answer, type ClientRequest, type ReplicaErrorCode, type WriteOperation } from '@skerry/api';
 import type { Admin } from '../admin/admin.ts';
 import type { Growth } from '../admin/growth.ts';
 import { switchHistory } from '../admin/history-switch.ts';
@@ -42,6 +36,7 @@ import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
+import type { Upgrade } from '../admin/upgrade.ts';
 
 export interface ServeParts {
   readonly partitions: readonly Partition[];
@@ -54,6 +49,7 @@ export interface ServeParts {
   readonly admin: Admin;
   readonly regions: RegionDirectory;
   readonly growth: Growth;
+  readonly upgrade: Upgrade;
   readonly voters: VotingRegions;
 }
 
@@ -116,7 +112,7 @@ export class ServeStage {
 
   #dispatch(open: OpenRequest, request: ClientRequest): Refusal | null {
     const { operation, timeoutMs } = request;
-    const { keyReads, regions, growth, admin, transactions } = this.#parts;
+    const { keyReads, transactions } = this.#parts;
     const { region, partitionCount } = this.#turn.options;
     switch (operation.kind) {
       case 'set':
@@ -133,24 +129,6 @@ export class ServeStage {
         return refusalOfKeyless(operation, this.#turn) ?? this.#write(open, operation, request);
       case 'program':
         return this.programs.serve(open, operation, request);
-      case 'regions':
-      case 'addRegion':
-      case 'evictRegion':
-      case 'lockRegions':
-      case 'setLockRegion':
-        return regions.request(operation, timeoutMs, open.asking());
-      case 'voters':
-      case 'forceVoters':
-        return this.#parts.voters.request(operation, timeoutMs, open.asking());
-      case 'splitPartitions':
-        return growth.request(operation.count, timeoutMs, open.asking());
-      case 'setHistory': {
-        const parts = { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus };
-        return switchHistory(parts, operation.enabled, { timeoutMs, asking: open.asking() });
-      }
-      case 'transferLeadership':
-      case 'changeMembers':
-        return admin.request(operation, timeoutMs, open.asking());
       case 'receipt': {
         const receipt = ownReceipt(operation.receipt, region, partitionCount);
         if (receipt === null) return { code: 'RECEIPT_UNKNOWN', detail: 'the receipt was not issued by this region' };
@@ -171,6 +149,36 @@ export class ServeStage {
         else open.answer(answer);
         return null;
       }
+      default:
+        return this.#administer(open, request);
+    }
+  }
+
+  #administer(open: OpenRequest, request: ClientRequest): Refusal | null {
+    const { operation, timeoutMs } = request;
+    const { regions, growth, admin, voters, upgrade } = this.#parts;
+    switch (operation.kind) {
+      case 'regions':
+      case 'addRegion':
+      case 'evictRegion':
+      case 'lockRegions':
+      case 'setLockRegion':
+        return regions.request(operation, timeoutMs, open.asking());
+      case 'voters':
+      case 'forceVoters':
+        return voters.request(operation, timeoutMs, open.asking());
+      case 'finalizeUpgrade':
+        upgrade.finalize(timeoutMs, open.asking());
+        return null;
+      case 'splitPartitions':
+        return growth.request(operation.count, timeoutMs, open.asking());
+      case 'setHistory': {
+        const parts = { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus };
+        return switchHistory(parts, operation.enabled, { timeoutMs, asking: open.asking() });
+      }
+      case 'transferLeadership':
+      case 'changeMembers':
+        return admin.request(operation, timeoutMs, open.asking());
       default:
         this.#query(open, operation, request);
         return null;

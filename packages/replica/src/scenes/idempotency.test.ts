@@ -1,7 +1,6 @@
 import type { Answer, Idempotency, Operation } from '@skerry/api';
 import { randomChance, randomInt, randomPick, SeededRandom } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
-import { features } from '../state/features.ts';
 import { k0, k1, put, region, txn } from '../testing/spanning.ts';
 import { filled, goes, isSplit, split, stays } from '../testing/splits.ts';
 import { get, set, swap, valueOf, World } from '../testing/world.ts';
@@ -25,7 +24,7 @@ function total(world: World, at: string, key: string, consistent = true): string
 }
 
 function started(): World {
-  const world = new World({ featuresOf: () => features });
+  const world = new World();
   world.awaitLeader();
   return world;
 }

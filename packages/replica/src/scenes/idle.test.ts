@@ -50,6 +50,8 @@ test('the parts of an idle partition are visited four times a second, however ma
 
 test('writes to one partition cause no work in the others', () => {
   const world = idleWorld();
+  world.settle(world.call('n1', set('k', 'v')));
+  world.run(1_000);
   const endMs = world.nowMs + 1_000;
   const visits = countVisits(world, () => {
     while (world.nowMs < endMs) world.settle(world.call('n1', set('k', 'v')));

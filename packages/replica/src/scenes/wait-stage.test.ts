@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { After, Answer, Operation } from '@skerry/api';
 import { k1, region } from '../testing/spanning.ts';
-import { get, set, swap, valueOf, versionIn, World, } from '../testing/world.ts';
+import { get, set, swap, valueOf, versionIn, World } from '../testing/world.ts';
 
 const list: Operation = { kind: 'list', prefix: '', after: '', limit: 10, consistent: false, keysOnly: false };
 

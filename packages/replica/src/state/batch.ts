@@ -1,6 +1,8 @@
 import { ByteReader, ByteWriter, DecodeError, replicaId, Slab } from '@skerry/base';
 import { decodeCommand, type Command } from './command.ts';
 import type { BatchHeader } from './machine-parts.ts';
+import { clusterVersionLayout, type ClusterVersion } from './cluster-version.ts';
+import { finalization } from './commands/finalize.ts';
 
 export type { BatchHeader };
 
@@ -39,4 +41,14 @@ export function decodeBatch(bytes: Uint8Array): Batch {
   const commands = Array.from({ length: reader.count() }, () => decodeCommand(reader));
   reader.end();
   return { commands, ...header };
+}
+
+/** The format and the four numbers of 48 bits. */
+const fixedBytes = 25;
+
+/** The cluster version that an encoded batch commits, without decoding other commands; null: it commits none. */
+export function clusterVersionIn(bytes: Uint8Array): ClusterVersion | null {
+  const reader = new ByteReader(bytes).skip(fixedBytes);
+  reader.varint();
+  return reader.varint() === 1 && reader.skipU8(finalization.finalize.code) ? clusterVersionLayout.read(reader) : null;
 }

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { commandBytes, decodeCommand, type Command } from './command.ts';
 import { decodeResult, encodeResult, type CommandResult } from './result.ts';
 import { TakenAway } from './values/taken-away.ts';
+import { noVoterRecord } from './regions/voter-record.ts';
 
 const text = (value: string): Uint8Array => utf8Encode(value);
 const stamp = (wallMs: number): Stamp => ({ wallMs, counter: 2, replica: replicaId(9) });
@@ -303,6 +304,8 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   historyUpkeep: [{ kind: 'historyUpkeep', ageMs: 1_000, bytesMax: 300 }],
   adoptPurges: [{ kind: 'adoptPurges', purges: [{ key: 'k', below: stamp(3) }] }],
   historyRestored: [{ kind: 'historyRestored', origin: replicaId(21) }],
+  finalize: [{ kind: 'finalize', version: { release: 4, isOrdered: true } }],
+  voterRecord: [{ kind: 'voterRecord', record: { ...noVoterRecord, origin: replicaId(21), promised: 3 } }],
 };
 
 const results: readonly CommandResult[] = [

@@ -3,6 +3,7 @@ import { decodeDot, isRegisterOperation, type Dot } from '@skerry/crdt';
 import { commandId } from './command-id.ts';
 import { exchange, type ExchangeCommand } from './commands/exchange.ts';
 import { expiry, type ExpireCommand } from './commands/expire.ts';
+import { finalization, type FinalizeCommand } from './commands/finalize.ts';
 import { history, purges, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
 import { leases, type LeaseCommand } from './commands/leases.ts';
 import { lockRegions, type LockRegionCommand } from './commands/lock-regions.ts';
@@ -18,6 +19,7 @@ import { writes, type WriteCommand } from './commands/writes.ts';
 import { legacy, type LegacyCommand } from './legacy/commands.ts';
 import type { ChangeType, Changes, WriteType, Writes } from './machine.ts';
 import { planOf, readFields, writeFields, type Plan } from './record.ts';
+import { skipTagged } from './tagged.ts';
 
 export type { CommandId } from './command-id.ts';
 
@@ -39,6 +41,7 @@ type ChangingCommand =
   | PlacementCommand
   | SpanningCommand
   | HistoryCommand
+  | FinalizeCommand
   | SplitCommand;
 
 /** What the log carries: deterministic input of the state machine. `commands/` has each with its bytes and what it does. */
@@ -61,6 +64,7 @@ const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
   ...purges,
   ...lockRegions,
   ...history,
+  ...finalization,
 };
 
 interface Known {
@@ -91,13 +95,23 @@ export function encodeCommand(writer: ByteWriter, command: Command): void {
   writeFields(plan, writer.u8(code), command);
 }
 
-export function decodeCommand(reader: ByteReader): Command {
-  const { kind, plan, type } = knownBy(reader);
-  return type.read?.(reader) ?? (readFields(plan, reader, { kind }) as Command);
+/** In the first byte of a command, beside its code: tagged fields follow the command. This release defines none, and skips all. */
+const hasTaggedFields = 0x80;
+
+export function codeOf(command: Uint8Array): number {
+  return (command[0] ?? 0) & ~hasTaggedFields;
 }
 
-function knownBy(reader: ByteReader): Known {
-  const code = reader.u8();
+export function decodeCommand(reader: ByteReader): Command {
+  const first = reader.u8();
+  const { kind, plan, type } = knownBy(first);
+  const command = type.read?.(reader) ?? (readFields(plan, reader, { kind }) as Command);
+  if (first >= hasTaggedFields) skipTagged(reader);
+  return command;
+}
+
+function knownBy(first: number): Known {
+  const code = first & ~hasTaggedFields;
   const known = byCode[code];
   if (known === undefined) throw new DecodeError(`unknown command ${code}`);
   return known;
@@ -108,7 +122,7 @@ export function commandHead(
   bytes: Uint8Array,
 ): { readonly kind: Command['kind']; readonly client: ClientId; readonly sequence: number } | null {
   const reader = new ByteReader(bytes);
-  const { kind, hasId } = knownBy(reader);
+  const { kind, hasId } = knownBy(reader.u8());
   if (!hasId) return null;
   const { client, sequence } = commandId.read(reader);
   return { kind, client, sequence };
@@ -116,7 +130,7 @@ export function commandHead(
 
 /** The dot of an encoded promotion, without decoding the rest; null for any other command. */
 export function promotedDot(bytes: Uint8Array): Dot | null {
-  return bytes[0] === promotions.promote.code ? decodeDot(atOperation(bytes)) : null;
+  return codeOf(bytes) === promotions.promote.code ? decodeDot(atOperation(bytes)) : null;
 }
 
 /** True if an encoded promotion sets a register. */

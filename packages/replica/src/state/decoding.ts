@@ -3,7 +3,7 @@ import { ByteReader } from '@skerry/base';
 import { decodeCommand, decodePromote, promotesRegister, type Command } from './command.ts';
 import { lonePutKeyOf, scans, singleKeysOf } from './program/shape.ts';
 import type { KeyRecords } from './values/key-records.ts';
-import { decodeRegionEntry } from './regions/region-entry.ts';
+import type { RegionEntry } from './regions/region-entry.ts';
 
 /** What may be decoded for one log entry: a few milliseconds of work. */
 const decodedBytesMax = 32 * 1_024;
@@ -77,9 +77,9 @@ export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefi
   return [decodePromote(new ByteReader(command)).write.key];
 }
 
-/** The same of an entry of another region's log. Throws `DecodeError` if it is none. */
-export function keysToDecodeOf(entry: Uint8Array): readonly string[] {
+/** The same of an entry of another region's log. */
+export function keysToDecodeOf({ effects }: RegionEntry): readonly string[] {
   const keys: string[] = [];
-  for (const { key, op } of decodeRegionEntry(entry).effects) if (op.body.type !== 'register') keys.push(key);
+  for (const { key, op } of effects) if (op.body.type !== 'register') keys.push(key);
   return keys.length === 0 ? nothing : keys;
 }

@@ -1,13 +1,9 @@
-import { replicaId, type ReplicaId } from '@skerry/base';
 import type { Part } from '@skerry/crdt';
 
 /**
- * What this version supports beyond its protocol versions. Nodes announce these names when they connect, and regions announce them
- * through {@link featuresLog}, so that a new command, record or message is used only once every reader supports it. A value type
- * that is added later is a feature under its own name. Append only, because regions announce a count.
- *
- * Version 0.1 has none of these features, and 0.2 has all up to `names`. A 0.2 node uses a feature only if its peers announce it, so
- * a name stays in the list even when this version no longer checks it. `downgrade.ts` says which of the later ones prevent a downgrade.
+ * The features up to 0.3, in the order of their introduction. The list is closed: later features need a cluster version instead. Nodes
+ * still announce these names, because 0.3 uses a feature only if its peers do. A state header lists the ones in use, and `downgrade.ts`
+ * derives from that whether 0.2 or 0.1 can open a directory.
  */
 export const features: readonly string[] = [
   'boundedCounter',
@@ -52,26 +48,8 @@ export const idempotencyFeature = 'idempotency';
  */
 export const safeEvictionFeature = 'safeEviction';
 
-/** Regions measure each other's clocks, and nodes report replication progress to their peers. No replicated state depends on it. */
-export const regionStatusFeature = 'regionStatus';
-
-/** Nodes and regions agree on the voting regions, and report their positions on request. */
-export const votersFeature = 'voters';
-
-/** Nodes wait for `after` before every sub-request, and accept sub-requests that only wait. Nothing of it is stored. */
-export const afterFeature = 'after';
-
 /** Causal-context merge: regions join by the dots that each has seen, so none needs another's tombstones. See `joinValues`. */
 export const namesFeature = 'names';
-
-/** The features of 0.2, the oldest version that can connect. */
-export const featuresOfEveryNode: readonly string[] = features.slice(0, features.indexOf(namesFeature) + 1);
-
-/** Nodes tell each other which members they cannot reach. Nothing of it is stored. */
-export const unreachedFeature = 'unreached';
-
-/** Nodes exchange the region's epoch, and accept watch cursors that carry an epoch or a tag of the caller's rights. */
-export const epochFeature = 'epoch';
 
 /** Partitions split in two. */
 export const splitFeature = 'split';
@@ -84,12 +62,6 @@ export const abroadFeature = 'txnAbroad';
 
 /** Members say where they stand and how much they take. */
 export const zonesFeature = 'zones';
-
-/**
- * No log has this name. A region tells the others how many features all of its nodes understand: it pulls this log from that
- * number on. `again` is true if the region uses causal-context merge.
- */
-export const featuresLog: ReplicaId = replicaId(1);
 
 /** The part of the state header that lists the features in use. */
 interface FeaturesInUse {

@@ -109,6 +109,7 @@ export class HalfCopy {
       split: { ...header.split, wanted: 0 },
       conflicts: { first: 0, next: 0 },
       feedFirst: header.applied + 1,
+      voters: undefined,
     };
     store.defer(this.#keys.header, encodeHeader({ ...header, ...own }));
   }

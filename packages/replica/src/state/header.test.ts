@@ -5,6 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { decodeHeader, emptyHeader, encodeHeader, type StateHeader } from './header.ts';
 import { reseedingStages } from './legacy/records.ts';
 import { TakenAway } from './values/taken-away.ts';
+import { initialVersion } from './cluster-version.ts';
+import { noVoterRecord } from './regions/voter-record.ts';
 
 const stamp = (wallMs: number): Stamp => ({ wallMs, counter: 1, replica: replicaId(9) });
 const context = (...sequences: number[]): CausalContext =>
@@ -97,7 +99,9 @@ const full: StateHeader = {
     scrubbedTo: 'a',
     scrubUntil: 43,
   },
+  clusterVersion: initialVersion,
 };
+const finalized: StateHeader = { ...full, clusterVersion: { release: 4, isOrdered: true }, voters: noVoterRecord };
 
 /** A context has no fields that a comparison would see. */
 function shown(header: StateHeader): unknown {
@@ -108,6 +112,11 @@ describe('the header of an applied state', () => {
   it.each<[string, StateHeader]>([
     ['of which nothing is known', emptyHeader(config, 100, 2)],
     ['with something in every field', full],
+    ['of a finalized partition', finalized],
+    [
+      'of a finalized partition without features',
+      { ...emptyHeader(config, 1, 2), clusterVersion: finalized.clusterVersion },
+    ],
   ])('is read as it was written: one %s', (_, header) => {
     const bytes = encodeHeader(header);
     const decoded = decodeHeader(bytes);
@@ -118,6 +127,11 @@ describe('the header of an applied state', () => {
   it.each(reseedingStages)('keeps how far a re-seeding is: %s', (stage) => {
     const { reseeding } = decodeHeader(encodeHeader({ ...full, reseeding: { ...full.reseeding!, stage } }));
     expect(reseeding).toEqual({ ...full.reseeding, stage });
+  });
+
+  it('is refused if a later release has finalized it', () => {
+    const later = encodeHeader({ ...full, clusterVersion: { release: 5, isOrdered: true } });
+    expect(() => decodeHeader(later)).toThrow(/cluster version 0\.5/);
   });
 
   it('is refused if it is cut off, too long or of another version', () => {

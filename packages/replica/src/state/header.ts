@@ -38,6 +38,16 @@ import { TakenAway, takenAwayLayout } from './values/taken-away.ts';
 import { revisionsFeature } from './features.ts';
 import { historyFactsLayout, laterFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
 import { hasKey } from './slice.ts';
+import {
+  clusterVersionLayout,
+  currentRelease,
+  initialVersion,
+  isFinalized,
+  releaseText,
+  type ClusterVersion,
+} from './cluster-version.ts';
+import { voterRecordLayout, type VoterRecord } from './regions/voter-record.ts';
+import { tagged } from './tagged.ts';
 
 /** The facts of a partition's applied state that are not under a key of their own; one record, written with the data. */
 export interface StateHeader {
@@ -90,6 +100,9 @@ export interface StateHeader {
   features: ReadonlySet<string>;
   split: SplitFacts;
   readonly history: HistoryFacts;
+  clusterVersion: ClusterVersion;
+  /** Only in partition 0 of a finalized cluster. */
+  voters?: VoterRecord | undefined;
 }
 
 /**
@@ -155,12 +168,20 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
     features: new Set(),
     split: neverSplit,
     history: noHistory(),
+    clusterVersion: initialVersion,
   };
 }
 
+type TaggedFields = Pick<StateHeader, 'clusterVersion' | 'voters'>;
+
+const taggedFields = tagged<TaggedFields>({
+  clusterVersion: [1, clusterVersionLayout],
+  voters: [2, voterRecordLayout],
+});
+
 const range = record<{ first: number; next: number }>({ first: count, next: count });
 
-const layout = record<Omit<StateHeader, 'features' | 'split' | 'history'>>({
+const layout = record<Omit<StateHeader, 'features' | 'split' | 'history' | keyof TaggedFields>>({
   applied: count,
   term: count,
   config: { write: encodeConfigState, read: decodeConfigState },
@@ -211,35 +232,48 @@ const version = 5;
 const versionWithFeatures = 6;
 /** Adds `laterFactsLayout`. Only a header with history has this version. */
 const versionWithLaterFacts = 7;
+/** Ends with tagged fields, so it needs no successor. Only a finalized partition has this version. */
+const versionWithTags = 8;
 const featureList = list(text);
+
+function versionOf({ features, clusterVersion }: StateHeader): number {
+  if (isFinalized(clusterVersion)) return versionWithTags;
+  if (features.has(revisionsFeature)) return versionWithLaterFacts;
+  return features.size === 0 ? version : versionWithFeatures;
+}
 
 export function encodeHeader(header: StateHeader): Uint8Array {
   const writer = new ByteWriter(256);
   const { features } = header;
-  const hasHistory = features.has(revisionsFeature);
-  const featureVersion = hasHistory ? versionWithLaterFacts : versionWithFeatures;
-  layout.write(writer.u8(features.size === 0 ? version : featureVersion), header);
-  if (features.size > 0) featureList.write(writer, [...features]);
+  const format = versionOf(header);
+  layout.write(writer.u8(format), header);
+  if (format >= versionWithFeatures) featureList.write(writer, [...features]);
   if (features.has('split')) splitLayout.write(writer, header.split);
-  if (hasHistory) {
+  if (features.has(revisionsFeature)) {
     historyFactsLayout.write(writer, header.history);
     laterFactsLayout.write(writer, header.history);
   }
+  if (format === versionWithTags) taggedFields.write(writer, header);
   return writer.finish();
 }
 
 export function decodeHeader(bytes: Uint8Array): StateHeader {
   const reader = new ByteReader(bytes.slice());
   const found = reader.u8();
-  if (found !== version && found !== versionWithFeatures && found !== versionWithLaterFacts)
-    throw new DecodeError(`unsupported state header version ${found}`);
+  if (found < version || found > versionWithTags) throw new DecodeError(`unsupported state header version ${found}`);
   const header = layout.read(reader);
   const features = new Set(found === version ? [] : featureList.read(reader));
   const split = features.has('split') ? splitLayout.read(reader) : neverSplit;
-  const history = features.has(revisionsFeature) ? historyFactsLayout.read(reader) : {};
-  const later = found === versionWithLaterFacts ? laterFactsLayout.read(reader) : {};
+  const hasHistory = features.has(revisionsFeature);
+  const history = hasHistory ? historyFactsLayout.read(reader) : {};
+  const later = hasHistory && found >= versionWithLaterFacts ? laterFactsLayout.read(reader) : {};
+  const { clusterVersion = initialVersion, ...fields } = found === versionWithTags ? taggedFields.read(reader) : {};
   reader.end();
-  return { ...header, features, split, history: { ...noHistory(), ...history, ...later } };
+  if (clusterVersion.release > currentRelease)
+    throw new DecodeError(
+      `the data has the cluster version ${releaseText(clusterVersion.release)}: start that release`,
+    );
+  return { ...header, ...fields, clusterVersion, features, split, history: { ...noHistory(), ...history, ...later } };
 }
 
 /** The keys of a partition in this state. */

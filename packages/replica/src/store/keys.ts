@@ -7,7 +7,8 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * | --- | --- |
  * | `m/node` | last dot and stamp of this replica |
  * | `m/epoch` | once the region was recovered from a disaster: the epoch of its watch cursors |
- * | `m/features` | the features that members and other regions last announced |
+ * | `m/features` | only 0.3 uses it: the features that members and other regions last announced |
+ * | `m/version` | the highest cluster version that this node knows, and whether this release created its region |
  * | `m/synchronized` | whether the region has synchronized with another one, as far as this node knows |
  * | `m/history` | this node founded its region with history |
  * | `m/slices` | once a partition has split: which keys each has, as far as this node knows |
@@ -21,7 +22,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  */
 export const nodeRecordKey = 'm/node';
 export const epochKey = 'm/epoch';
-export const featuresKey = 'm/features';
+export const versionKey = 'm/version';
 export const synchronizedKey = 'm/synchronized';
 export const restoredKey = 'm/restored';
 export const historyDefaultKey = 'm/history';

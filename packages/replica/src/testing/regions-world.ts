@@ -3,7 +3,7 @@ import type { LogBatch } from '../ports/link.ts';
 import type { LinkEffects, ReplicaLimits, ReplicaTiming } from '../turn/replica-api.ts';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
-import { features } from '../state/features.ts';
+import { handshakeWords } from '../turn/announcement.ts';
 import { World, type Call } from './world.ts';
 
 export interface RegionsOptions {
@@ -23,8 +23,10 @@ export interface RegionsOptions {
   readonly delayMsMax?: number;
   /** What every frame takes on top of that. */
   readonly frameDelayMs?: number;
-  /** What the nodes of a region understand; absent: all there is. Asked when they connect. */
-  readonly featuresOf?: (region: RegionId) => readonly string[];
+  /** The regions that start as part of a cluster that is not finalized. */
+  readonly upgraded?: readonly string[];
+  /** The words of a node's handshake, asked for each connection. Default: those of this release. */
+  readonly featuresOf?: (region: RegionId, node: NodeId) => readonly string[];
   /** See `ReplicaOptions`. */
   readonly history?: boolean;
   /** Regions that are configured at the start; the others know of nobody. */
@@ -83,7 +85,8 @@ export class RegionsWorld {
           history: options.history ?? false,
           timing: options.timing ?? {},
           limits: options.limits ?? {},
-          featuresOf: () => options.featuresOf?.(region) ?? features,
+          keepsPreviousVersion: options.upgraded?.includes(region) ?? false,
+          featuresOf: (node) => options.featuresOf?.(region, node) ?? handshakeWords,
           onLink: (node, effects) => this.#carry(region, node, effects),
         }),
       );

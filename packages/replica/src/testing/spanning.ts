@@ -1,6 +1,5 @@
 import { partitionOf, type Answer, type Operation, type TxnOperation } from '@skerry/api';
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import { features } from '../state/features.ts';
 import { World, type WorldOptions } from './world.ts';
 
 /* What tests of transactions over several partitions have in common. */
@@ -13,7 +12,7 @@ export const [k0, k1, k2] = [0, 1, 2].map((partition) => {
 }) as [string, string, string];
 
 export function region(options: WorldOptions = {}): World {
-  const world = new World({ partitionCount, featuresOf: () => features, ...options });
+  const world = new World({ partitionCount, ...options });
   for (let partition = 0; partition < partitionCount; partition++) world.awaitLeader(partition);
   return world;
 }

@@ -1,6 +1,5 @@
 import { hashText, utf8Encode } from '@skerry/base';
 import type { Answer, Operation } from '@skerry/api';
-import { features } from '../state/features.ts';
 import { set, World, type WorldOptions } from './world.ts';
 
 /* What tests of splits have in common. */
@@ -15,7 +14,7 @@ export const [stays, goes] = [0, 1].map((half) => manyKeys.find((key) => hashTex
 
 /** A region of one partition, whose keys hold their own names. */
 export function filled(options: WorldOptions = {}): World {
-  const world = new World({ featuresOf: () => features, ...options });
+  const world = new World(options);
   world.awaitLeader();
   for (const key of manyKeys) world.settle(world.call('n1', set(key, key), { client: 'filler' }));
   return world;

@@ -10,7 +10,7 @@ import {
 } from '@skerry/base';
 import { decodePeerFrame, encodePeerFrame } from '../turn/peer-frame.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
-import { features } from '../state/features.ts';
+import { handshakeWords } from '../turn/announcement.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import type { RegionContacts } from '../ports/link.ts';
 import type { StorageRecord } from '../ports/storage.ts';
@@ -63,13 +63,14 @@ export interface WorldOptions {
   readonly linkHasLog?: boolean;
   /** Distinguishes the nodes of several regions. */
   readonly replicaBase?: number;
-  /** The features that a node announces. Default: all. */
+  /** The words of a node's handshake. Default: those of this release. */
   readonly featuresOf?: (name: NodeId) => readonly string[];
   /** See `ReplicaOptions`; default: every node holds everything. */
   readonly replication?: number | null;
   readonly traitsOf?: (name: NodeId) => Pick<ReplicaOptions, 'zone' | 'weight' | 'replication'>;
   /** See `ReplicaOptions`. */
   readonly history?: boolean;
+  readonly keepsPreviousVersion?: boolean;
   /** Takes what a node wants its link to do. */
   readonly onLink?: (node: NodeId, effects: LinkEffects) => void;
 }
@@ -176,6 +177,7 @@ export class World {
         isSoleVoter: alone,
         hasFrontEnd,
         history: this.#options.history ?? false,
+        keepsPreviousVersion: this.#options.keepsPreviousVersion ?? false,
         ...(restoredAs === undefined ? {} : { restoredAs: replicaId(restoredAs) }),
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),
         ...this.#options.traitsOf?.(machine.name),
@@ -197,7 +199,7 @@ export class World {
 
   /** `one` hears that it is connected to `other`. */
   #connect(one: Machine, other: Machine): void {
-    one.replica?.peerUp(other.name, this.#now(one), new Set(this.#options.featuresOf?.(other.name) ?? features));
+    one.replica?.peerUp(other.name, this.#now(one), new Set(this.#options.featuresOf?.(other.name) ?? handshakeWords));
   }
 
   /** Kills the process; what is not durable is lost. */

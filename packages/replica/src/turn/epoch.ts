@@ -47,7 +47,6 @@ export class Epoch {
     this.#members = members;
     if (this.value === 0) return;
     for (const { node } of members)
-      if (this.#turn.connected.has(node))
-        this.#turn.send(node, { kind: 'epoch', epoch: this.value });
+      if (this.#turn.connected.has(node)) this.#turn.send(node, { kind: 'epoch', epoch: this.value });
   }
 }

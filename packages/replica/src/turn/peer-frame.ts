@@ -25,6 +25,7 @@ import {
 import type { PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
 import { progressMessages } from './progress-message.ts';
+import { announcementLayout } from './announcement.ts';
 
 const message: Field<Message> = { write: encodeMessage, read: decodeMessage };
 const writes = list({ write: encodePending, read: decodePending });
@@ -75,6 +76,7 @@ const layout: Field<readonly PeerMessage[]> = list(
     settledAsk: [23, { partition, dots }],
     settled: [24, { partition, dots }],
     epoch: [50, { epoch: count }],
+    announcement: [51, { fields: announcementLayout }],
     gossip: [25, { message: { write: encodeGossip, read: decodeGossip } }],
     unreached: [26, { members: list(node) }],
   }),

@@ -5,6 +5,7 @@ import type { GossipMessage } from '../gossip/message.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PlacementMessage } from './placement-message.ts';
 import type { ProgressMessage } from './progress-message.ts';
+import type { Announcement } from './announcement.ts';
 
 /** What a partition takes itself: not of the node as such, and no read of a key. */
 export type PartitionMessage = Exclude<
@@ -83,6 +84,7 @@ export type PeerMessage =
   | { readonly kind: 'clockAsk'; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'peerState'; readonly storageFull: boolean }
+  | { readonly kind: 'announcement'; readonly fields: Announcement }
   /** See `Epoch`. */
   | { readonly kind: 'epoch'; readonly epoch: number }
   /** The members to which the sender has no connection. */

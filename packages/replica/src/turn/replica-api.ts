@@ -95,6 +95,8 @@ export interface ReplicaOptions {
   readonly restoredAs?: ReplicaId;
   /** A region that this node founds records history from the start. Default false. */
   readonly history?: boolean;
+  /** The region belongs to a cluster that is not finalized, even if this node creates it. Default false. */
+  readonly keepsPreviousVersion?: boolean;
   /** The node serves the etcd or Consul API, so no region may split its partition, and this one must keep its history. */
   readonly hasFrontEnd?: boolean;
   /** What this node announces to the others. */

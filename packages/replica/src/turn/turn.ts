@@ -1,4 +1,4 @@
-import { assert, Latency, type NodeId, } from '@skerry/base';
+import { assert, Latency, type NodeId } from '@skerry/base';
 import { Clocks } from './clocks.ts';
 import { Epoch } from './epoch.ts';
 import { isOfGroup, type PeerMessage } from './peer-message.ts';
@@ -13,6 +13,8 @@ import { Restored } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
 import { Schedule } from './schedule.ts';
 import { Slices } from './slices.ts';
+import { RegionVersions } from './region-versions.ts';
+import { Versions } from './versions.ts';
 
 /** Who carries out effects that had to wait for the disk; `after-disk.ts` lists them. */
 export interface DiskWaiter<Effect> {
@@ -37,6 +39,8 @@ export class Turn {
   readonly restored: Restored;
   readonly epoch: Epoch;
   readonly historyDefault: HistoryDefault;
+  readonly versions: Versions;
+  readonly regionVersions: RegionVersions;
   now: Now;
   /** Asked between two pieces of work that can wait. False: the rest goes on in the next turn. */
   hasTime: () => boolean = () => true;
@@ -81,6 +85,8 @@ export class Turn {
     this.schedule = new Schedule(options.timing);
     this.restored = new Restored(options.replica, store);
     this.historyDefault = new HistoryDefault(options, store);
+    this.versions = new Versions(options, store);
+    this.regionVersions = new RegionVersions(this.versions);
     this.now = now;
     this.epoch = new Epoch(this);
     this.#deadlineSlot = this.#slotOf(now.monoMs);
@@ -151,6 +157,7 @@ export class Turn {
   takeMessages(): Map<NodeId, PeerMessage[]> {
     const messages = this.#messages;
     if (messages.size > 0) this.#messages = new Map();
+    for (const node of messages.keys()) if (this.versions.isTooOld(node)) messages.delete(node);
     return messages;
   }
 

@@ -32,11 +32,12 @@ export class Messenger {
 
   send(to: RegionId, slice: PartitionId, message: VoterMessage): void {
     if (to === this.#turn.options.region) this.#route({ from: to, slice, message });
-    else this.#turn.link.send(to, encodeLinkFrame(slice, message));
+    else if (this.#turn.regionVersions.isLinked(to)) this.#turn.link.send(to, encodeLinkFrame(slice, message));
   }
 
   /** `isRelayed`: another node of this region has already chosen this node as the recipient. */
   receive(from: RegionId, frame: Uint8Array, isRelayed: boolean): void {
+    if (!this.#turn.regionVersions.isLinked(from)) return;
     let message: VoterMessage;
     try {
       message = decodeLinkFrame(frame) as VoterMessage;

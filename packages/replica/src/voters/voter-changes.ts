@@ -1,10 +1,14 @@
-import { partitionId } from '@skerry/base';
-import { voterRecordTraits, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
+import { equalBytes, partitionId } from '@skerry/base';
+import { voterRecordLayout, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } from './agreement.ts';
 import type { Messenger } from './messenger.ts';
 import type { Rounds } from './rounds.ts';
 import type { VoterView } from './voter-view.ts';
+import { isFinalized } from '../state/cluster-version.ts';
+import type { Command } from '../state/command.ts';
+import { voterRecordTraits } from '../state/legacy/voter-slot.ts';
+import { encoded } from '../state/record.ts';
 
 const stepEveryMs = 50;
 /** A lock holder's clock may run this much slower than the leader's. */
@@ -19,8 +23,8 @@ interface VoterChangesParts {
 /** What a leader knows only during its term. */
 interface Leading {
   readonly term: number;
-  /** The record that was proposed and is not applied yet, as stored. */
-  proposed: string | null;
+  /** The record that was proposed and is not applied yet, encoded. */
+  proposed: Uint8Array | null;
   /** The record that was last sent to the other regions, and when. */
   sent: string;
   sentMs: number;
@@ -55,14 +59,16 @@ export class VoterChanges {
     const { view } = this.#parts;
     const leading = this.#lead();
     if (leading === null || view.own.origin === 0) return;
-    if (leading.proposed !== null && leading.proposed !== JSON.stringify(view.stored)) return;
+    if (leading.proposed !== null && !equalBytes(leading.proposed, encoded(voterRecordLayout, view.stored))) return;
     leading.proposed = null;
     const next = this.#next(view.own, leading);
     // An incarnation must be durable before other regions learn it. Before the first proposal, the log itself is that record.
     const isBlank = next.set.version === 0 && next.accepted === null;
     if (next === view.stored || isBlank) return this.#broadcast(next, leading);
-    const traits = voterRecordTraits(next);
-    if (view.first.proposals.proposeTogether([{ kind: 'memberTraits', traits }])) leading.proposed = traits.zone;
+    const command: Command = isFinalized(view.first.state.header.clusterVersion)
+      ? { kind: 'voterRecord', record: next }
+      : { kind: 'memberTraits', traits: voterRecordTraits(next) };
+    if (view.first.proposals.proposeTogether([command])) leading.proposed = encoded(voterRecordLayout, next);
   }
 
   /** null unless this node leads, and has applied everything that earlier leaders committed. */

@@ -2,16 +2,10 @@ import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/b
 import type { VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { originOf } from '../state/regions/region-log.ts';
-import {
-  noVoterRecord,
-  voterRecordOf,
-  voterRecordSlot,
-  type Voter,
-  type VoterRecord,
-  type VoterSet,
-} from '../state/regions/voter-record.ts';
+import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { compareSets, isCounting, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
+import { voterRecordInSlot } from '../state/legacy/voter-slot.ts';
 
 /** A region sends its record every `linkRetryMs`. After this many intervals without one, it counts as unreachable. */
 const missedRecordsMax = 3;
@@ -40,8 +34,9 @@ export class VoterView {
 
   get stored(): VoterRecord {
     const { state } = this.first;
+    if (state.header.voters !== undefined) return state.header.voters;
     if (this.#cache?.state !== state || this.#cache.applied !== state.applied)
-      this.#cache = { state, applied: state.applied, record: voterRecordOf(state.placement.traitsOf(voterRecordSlot)) };
+      this.#cache = { state, applied: state.applied, record: voterRecordInSlot(state.placement) ?? noVoterRecord };
     return this.#cache.record;
   }
 
@@ -61,9 +56,7 @@ export class VoterView {
 
   /** All other regions that are known or configured, evicted ones included. */
   get otherRegions(): RegionId[] {
-    const { region: own, regions } = this.#turn.options;
-    const all = new Set([...this.first.state.header.regions.keys(), ...regions.map(({ region }) => region)]);
-    return [...all].filter((region) => region !== own).sort(compareText);
+    return this.first.regionState.otherRegions({ withEvicted: true }).sort(compareText);
   }
 
   receive(from: RegionId, record: VoterRecord): void {

@@ -1,4 +1,4 @@
-import { partitionId, } from '@skerry/base';
+import { partitionId } from '@skerry/base';
 import type { ControlOperation, VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';

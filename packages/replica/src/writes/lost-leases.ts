@@ -2,8 +2,8 @@ import type { ReplicaId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 import { ExactDeletes } from './exact-deletes.ts';
 import type { PartitionCore } from '../group/core.ts';
-import { bytesToDecode, viewKeyRecord } from '../state/values/key-record.ts';
-import { leasedBy } from '../state/leases/lease-mark.ts';
+import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
+import { leasedBy } from '../state/leases/lease-owner.ts';
 
 /** Records that one tick looks at, and keys that it ends: a few milliseconds at most. */
 const looksMax = 512;
@@ -63,12 +63,11 @@ export class LostLeases {
       to: keys.userTo,
       limit: looksMax,
     })) {
-      // Registers alone hang on leases; to decode 512 large sets would take longer than an election.
-      if (bytesToDecode(record) === 0) {
-        const { value } = viewKeyRecord(record);
+      if (mayBeLeased(record)) {
+        const stored = viewKeyRecord(record);
         const key = place.slice(keys.userFrom.length);
-        const origin = globalVoteKey.test(key) ? null : leasedBy(key, value);
-        if (origin !== null && lost.has(origin) && (ends++ === endsMax || !this.#end(key, value))) return;
+        const origin = globalVoteKey.test(key) ? null : leasedBy(key, stored);
+        if (origin !== null && lost.has(origin) && (ends++ === endsMax || !this.#end(key, stored.value))) return;
       }
       this.#from = `${place}\0`;
       looks++;

@@ -8,10 +8,11 @@ import type { PartitionCore, ProposalQueue } from '../group/core.ts';
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
 import { Decoding, deletesToDecode, keysToDecode, readsToDecode } from '../state/decoding.ts';
-import { leaseMark, type Leased } from '../state/leases/lease-mark.ts';
-import { isSameLeased, leasedIn } from '../state/leases/lease-marks.ts';
+import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
+import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
 import { originOf } from '../state/regions/region-log.ts';
 import { commandBytes, commandHead, decodeCommand, promotedDot, type Command } from '../state/command.ts';
+import { initialVersion, isFinalized, isLater, type ClusterVersion } from '../state/cluster-version.ts';
 
 type Head = NonNullable<ReturnType<typeof commandHead>>;
 
@@ -60,6 +61,8 @@ export class Proposals implements ProposalQueue {
   readonly #history: HistoryUpkeep;
   /** Held back until the leases that they name are gone. They count in the outbox's bytes. */
   #heldBack: Item[] = [];
+  /** The latest cluster version that this leader has put into the log. */
+  #proposedVersion: ClusterVersion = initialVersion;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
@@ -133,6 +136,7 @@ export class Proposals implements ProposalQueue {
 
   elected(): void {
     this.#partition.turn.electionsWon++;
+    this.#proposedVersion = initialVersion;
     this.#lostLeases.elected();
     this.#leaseEnds.elected();
     this.#named.clear();
@@ -161,7 +165,10 @@ export class Proposals implements ProposalQueue {
   /** Proposes what is in the outbox. What raft does not take now stays for a later turn. */
   propose(): void {
     const { raft, state, turn } = this.#partition;
-    if (this.#partition.isLeader) this.#history.proposeIfDue();
+    if (this.#partition.isLeader) {
+      this.#finalizeIfDue();
+      this.#history.proposeIfDue();
+    }
     const ends = this.#leaseEnds;
     if (ends.isNew && ends.catchUp()) this.#releaseFences();
     if (ends.isRunning && !ends.isNew && !ends.step()) this.#releaseHeldBack();
@@ -197,6 +204,14 @@ export class Proposals implements ProposalQueue {
       this.#gathering.proposed(proposed.index, operations, turn.now.monoMs);
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
+  }
+
+  /** Partition 0 commits the version that this node has decided or learned, and the other partitions follow it. */
+  #finalizeIfDue(): void {
+    const { id, state, turn, regionState } = this.#partition;
+    const version = id === 0 ? turn.versions.cluster : regionState.header.clusterVersion;
+    const isDue = isLater(version, state.header.clusterVersion) && isLater(version, this.#proposedVersion);
+    if (isDue && this.proposeTogether([{ kind: 'finalize', version }])) this.#proposedVersion = version;
   }
 
   /** Returns the bytes that it added. */
@@ -348,7 +363,7 @@ export class Proposals implements ProposalQueue {
     const head = commandHead(given.command);
     if (head !== null && this.#named.get(head.kind)?.get(head) === true) return true;
     if (head === null && needsSafeEviction(this.#partition, given.command)) this.proposeOwn({ kind: 'safeEviction' });
-    const { reseeding, split } = this.#partition.state.header;
+    const { reseeding, split, clusterVersion } = this.#partition.state.header;
     if (head !== null && this.isLogOver) return false;
     // A split waits for the transactions that hold keys, and the new state for the split.
     if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;
@@ -370,7 +385,7 @@ export class Proposals implements ProposalQueue {
       write,
       operations,
       head,
-      leased: leasedIn(command, head?.kind),
+      leased: isFinalized(clusterVersion) ? null : leasedIn(command, head?.kind),
       keys,
       decodes,
     };

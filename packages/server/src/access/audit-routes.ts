@@ -14,6 +14,7 @@ const actions: Readonly<Record<string, string>> = {
   'POST /admin/members': 'changeMembers',
   'POST /admin/transfer': 'transferLeadership',
   'POST /admin/regions': 'changeRegions',
+  'POST /admin/upgrade': 'finalizeUpgrade',
   'GET /admin/backup': 'backup',
   'POST /admin/backup/cut': 'backup',
   'POST /nodes/*': 'backup',

@@ -100,6 +100,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     case 'addRegion':
     case 'evictRegion':
     case 'forceVoters':
+    case 'finalizeUpgrade':
     case 'splitPartitions':
     case 'setHistory':
     case 'setLockRegion':
@@ -142,6 +143,7 @@ const administration: ReadonlySet<Operation['kind']> = new Set([
   'addRegion',
   'evictRegion',
   'forceVoters',
+  'finalizeUpgrade',
   'splitPartitions',
   'setHistory',
   'setLockRegion',

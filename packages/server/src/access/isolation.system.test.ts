@@ -99,6 +99,7 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
   ].map((operation) => ['FORBIDDEN', operation]),
   purge: [['FORBIDDEN', { kind: 'purge', key }]],
   historyStatus: [['historyStatus', { kind: 'historyStatus' }]],
+  finalizeUpgrade: [['FORBIDDEN', { kind: 'finalizeUpgrade' }]],
   setHistory: [['FORBIDDEN', { kind: 'setHistory', enabled: false }]],
   set: [
     ['FORBIDDEN', setOf(key, 'changed')],
@@ -213,6 +214,8 @@ const routes: Readonly<Record<string, Route>> = {
   'GET /admin/history': { status: 200 },
   'GET /admin/revisions': { status: 200 },
   'POST /admin/revisions': { status: 403, body: { enabled: false } },
+  'GET /admin/upgrade': { status: 200 },
+  'POST /admin/upgrade': { status: 403, body: { finalize: true } },
   'GET /admin/members': { status: 200 },
   'GET /admin/regions': { status: 200 },
   'GET /admin/regions/:region/leased-keys': { status: 403 },

@@ -1,6 +1,6 @@
 import { isName, type NodeId, type RegionId, replicaId, replicaIdMax } from '@skerry/base';
 import { historyStatusOf, type ErrorCode, type HistoryStatus } from '@skerry/protocol';
-import type { ClientRequest, MemberSpec, NodeStatus, RegionStatus } from '@skerry/replica';
+import type { ClientRequest, MemberSpec, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
@@ -106,6 +106,7 @@ const regionSchema = z.union(
   { error: 'must be {"add": {"region": name, "urls": [peer addresses]}}, {"evict": name} or {"first": true}' },
 );
 const historySchema = z.strictObject({ enabled: z.boolean() });
+const upgradeSchema = z.strictObject({ finalize: z.literal(true) });
 const cutSchema = z.strictObject({
   peers: z.array(name).max(64).optional(),
   regions: z.array(regionName).max(64).optional(),
@@ -128,6 +129,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
   addMemberRoutes(app, options);
   addRegionRoutes(app, options);
   addHistoryRoutes(app, options);
+  addUpgradeRoutes(app, options);
   addChaosRoutes(app, options);
   addBackupRoutes(app, {
     save: () => started()?.loop.saveApplied(),
@@ -290,6 +292,21 @@ function addHistoryRoutes(app: FastifyInstance, { requests }: AdminApiOptions): 
     const { enabled } = readJson(request.headers['content-type'], request.body, historySchema);
     markAudited(request.raw);
     return status(request, { kind: 'setHistory', enabled });
+  });
+}
+
+function addUpgradeRoutes(app: FastifyInstance, { requests, started, absence }: AdminApiOptions): void {
+  const status = (): UpgradeStatus => {
+    const replica = started()?.replica;
+    if (replica === undefined) throw new HttpError('NO_LEADER', absence()?.detail ?? 'the node is starting');
+    return replica.upgradeStatus();
+  };
+  app.get('/admin/upgrade', async () => status());
+  app.post('/admin/upgrade', async (request) => {
+    const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
+    readJson(request.headers['content-type'], request.body, upgradeSchema);
+    await administer(requests, request, { operation: { kind: 'finalizeUpgrade' }, timeoutMs: timeout });
+    return status();
   });
 }
 

@@ -25,6 +25,9 @@ import { rejection, type OpenRequests } from '../requests.ts';
 import type { ClientSocket } from './client-socket.ts';
 import { Inbox, type InboxHost } from './inbox.ts';
 import { Outbox } from './outbox.ts';
+import { releaseField } from '@skerry/replica';
+
+const ownFeatures = { ...nodeFeatures, features: [...nodeFeatures.features, releaseField] };
 
 /** Close code of a connection that the node ends for the client's fault; the reason and the goodbye say which. */
 export const goodbyeCloseCode = 4_000;
@@ -245,6 +248,11 @@ export class ClientConnection implements RequestOwner {
         else if (message.requestId === knowsAddedFields.requestId) this.#announceFeatures();
         else this.#cancel(message.requestId);
         return;
+      case 'features':
+        // This message replaces both cancellations. No field that a client can announce is defined yet.
+        this.#outbox.isEarlier = false;
+        this.#announceFeatures();
+        return;
       case 'dropped':
         this.#host.requests.countRejections('client', message.count);
         return;
@@ -277,7 +285,7 @@ export class ClientConnection implements RequestOwner {
   }
 
   #announceFeatures(): void {
-    if (!this.#knowsAddedFields) this.#outbox.push(nodeFeatures);
+    if (!this.#knowsAddedFields) this.#outbox.push(ownFeatures);
     this.#knowsAddedFields = true;
     this.#host.touched(this);
   }

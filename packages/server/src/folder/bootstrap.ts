@@ -1,4 +1,4 @@
-import { features } from '@skerry/replica';
+import { handshakeWords } from '@skerry/replica';
 import { contactsOf, helloOf, type NodeServerParts } from '../node-parts.ts';
 import { BootstrapCheck, type BootstrapCheckEvents, type Contact } from '../peers/bootstrap-check.ts';
 import { cryptoRandom } from '../random.ts';
@@ -19,7 +19,7 @@ export function startBootstrapCheck(
   return new BootstrapCheck({
     ...parts,
     own: helloOf(parts),
-    features,
+    features: handshakeWords,
     voters: contacts.filter(isVoter),
     others: contacts.filter((contact) => !isVoter(contact)),
     limits: config.peerLimits,

@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
 import { HttpRegion } from '../testing/http-region.ts';
 import { until } from '../testing/until.ts';
 
@@ -168,15 +167,5 @@ describe('Idempotency-Key', () => {
     await put('h/k', 'later');
     expect((await region.call(clear, { at: 'b', ...once('undo') })).status).toBe(200);
     expect(await valueOf('h/k')).toBe('later');
-  });
-
-  test('is reported as ignored while the region has a 0.2 node, and fails the requests that 0.2 did not serve', async () => {
-    const old = new FaceHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
-    const written = await old.call('PUT', '/v1/kv/k', { body: 'v', ...once('k') });
-    expect([written.status, written.headers['skerry-idempotency']]).toEqual([200, 'ignored']);
-    const txn = await old.call('POST', '/v1/txn', { body: { then: [{ delete: 'k' }] }, ...once('k') });
-    expect(txn.body).toMatchObject({ code: 'UPGRADE_FIRST' });
-    expect(old.asked.map(({ id }) => id?.idempotency)).toEqual([undefined]);
-    await old.face.terminate();
   });
 });

@@ -28,7 +28,7 @@ export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
     link,
     upgrade: null,
     refusals: () => new Map(),
-    // Version 0.1 logs nothing that another region sends over NATS.
+    // NATS has no connection between two regions that could be closed with a reason.
     reportRejection: () => {},
     via: (region) => link.via(region),
     nats: () => link.status(),

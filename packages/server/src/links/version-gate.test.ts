@@ -1,5 +1,5 @@
 import { partitionId, regionId, replicaId } from '@skerry/base';
-import type { LinkEvents, LogBatch, PeerMessage } from '@skerry/replica';
+import { features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { keptLog } from '../testing/logs.ts';
 import { heldBytesMax, VersionGate } from './version-gate.ts';
@@ -8,8 +8,8 @@ const south = regionId('south');
 
 /** Frames start with the link protocol version, two bytes of the partition and the kind of message. */
 const heartbeat = (partition = 0): Uint8Array => Uint8Array.of(5, 0, partition, 0);
-const pull = (origin: number): Uint8Array => Uint8Array.of(5, 0, 0, 1, 0, 0, 0, 0, 0, origin, 9, 0);
-const announcement = pull(1);
+const pull = (origin: number, from = 9): Uint8Array => Uint8Array.of(5, 0, 0, 1, 0, 0, 0, 0, 0, origin, from, 0);
+const announcement = pull(1, features.length);
 const relayed: PeerMessage = {
   kind: 'relay',
   partition: partitionId(0),
@@ -55,33 +55,39 @@ function start() {
   return { gate, delivered, rejected, lines, clock, run };
 }
 
-test('a 0.1 region is rejected once, with its version and the remedy, and nothing of it is delivered', () => {
-  const { gate, delivered, rejected, lines, run } = start();
-  run(60, () => {
-    gate.receive(south, pull(7));
+test.each([
+  ['0.1', pull(7), 'upgrade it to 0.2 and 0.3 in turn'],
+  ['0.2', pull(1), 'do a rolling upgrade to 0.3 first'],
+])(
+  'a %s region is rejected once, with its version and the remedy, and nothing of it is delivered',
+  (version, frame, remedy) => {
+    const { gate, delivered, rejected, lines, run } = start();
+    run(60, () => {
+      gate.receive(south, frame);
+      gate.entries(batch);
+    });
+    gate.regionDown(south);
     gate.entries(batch);
-  });
-  gate.regionDown(south);
-  gate.entries(batch);
-  gate.regionUp(south);
-  run(60);
-  expect(delivered).toEqual([]);
-  expect(rejected).toEqual([
-    'south: the region runs version 0.1: do a rolling upgrade to 0.2 first, or stop all nodes and start them on 0.3',
-  ]);
-  expect(lines).toEqual([expect.stringMatching(/"region":"south".*runs version 0\.1/)]);
-});
+    gate.regionUp(south);
+    run(60);
+    expect(delivered).toEqual([]);
+    expect(rejected).toEqual([
+      `south: the region runs version ${version}: ${remedy}, or stop all nodes and start them on 0.4`,
+    ]);
+    expect(lines).toEqual([expect.stringMatching(`"region":"south".*runs version ${version}`)]);
+  },
+);
 
-test('the first frames and entries of a 0.2 region are delivered in order after its announcement', () => {
+test('the first frames and entries of a 0.3 region are delivered in order after its announcement', () => {
   const { gate, delivered } = start();
   gate.receive(south, heartbeat());
   gate.entries(batch);
   gate.receive(south, announcement);
   gate.receive(south, pull(7));
-  expect(delivered).toEqual([heartbeat(), batch, announcement, pull(7)]);
+  expect(delivered).toEqual([announcement, heartbeat(), batch, pull(7)]);
 });
 
-test('a 0.2 region is not rejected, also when its announcements arrive through another node', () => {
+test('a 0.3 region is not rejected, also when its announcements arrive through another node', () => {
   const { gate, delivered, rejected, run } = start();
   run(60, () => gate.overhear([relayed]));
   run(60, () => gate.receive(south, announcement));

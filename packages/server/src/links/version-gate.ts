@@ -1,5 +1,5 @@
 import { ByteReader, type RegionId } from '@skerry/base';
-import type { LinkEvents, LogBatch, PeerMessage } from '@skerry/replica';
+import { features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
 import type { Logger } from 'pino';
 import { unsupportedVersion } from '../unsupported-version.ts';
 
@@ -14,13 +14,15 @@ export interface VersionGateOptions {
   readonly log: Logger;
   /** A monotonic clock. */
   readonly nowMs: () => number;
-  /** Called once when a region is found to run 0.1, so that the link can report `detail` to that region. */
+  /** Called once when a region is found to run 0.1 or 0.2, so that the link can report `detail` to that region. */
   readonly onRejected: (region: RegionId, detail: string) => void;
 }
 
 interface Remote {
   verdict: 'unknown' | 'accepted' | 'rejected';
   isUp: boolean;
+  /** The release that the region runs if it is rejected. */
+  oldVersion: '0.1' | '0.2';
   /** By partition: the heartbeats since the last announcement or reconnection, and the arrival time of the first. */
   readonly heartbeats: Map<number, { count: number; readonly sinceMs: number }>;
   /** Deliveries that wait while the verdict is unknown. */
@@ -29,12 +31,12 @@ interface Remote {
 }
 
 /**
- * Keeps the traffic of 0.1 regions from the replica, on every kind of link.
+ * Keeps the traffic of 0.1 and 0.2 regions from the replica, on every kind of link.
  *
- * The link handshakes of 0.1 and 0.2 are identical, so the versions can be told apart only by their frames. Since 0.2, every partition
- * leader announces its region's features once a second, on the same route as its heartbeats. The gate holds a region's traffic until the
- * first announcement, and rejects a region that keeps sending heartbeats without one. Silence alone never leads to a rejection, and
- * one announcement lifts it, so the connection stays open.
+ * The link handshakes of all releases are identical, so the releases can be told apart only by their frames. Every partition leader
+ * announces its region once a second, on the same route as its heartbeats. The gate holds a region's traffic until it shows a release of
+ * 0.3 or later, and rejects a region that keeps sending heartbeats without that. Silence alone never leads to a rejection, and one such
+ * frame lifts it, so the connection stays open.
  */
 export class VersionGate implements Omit<LinkEvents, 'published'> {
   readonly #events: LinkEvents;
@@ -49,7 +51,12 @@ export class VersionGate implements Omit<LinkEvents, 'published'> {
   receive(from: RegionId, frame: Uint8Array): void {
     const remote = this.#remote(from);
     const kind = kindOf(frame);
-    if (kind === 'announcement') this.#accept(from, remote);
+    if (kind === 'supported') {
+      // An announcement comes before the held frames, because the replica may reject the region for its cluster version.
+      this.#events.receive(from, frame);
+      return this.#accept(from, remote);
+    }
+    if (kind === 'featuresOf02') remote.oldVersion = '0.2';
     else if (kind === 'heartbeat') this.#countHeartbeat(from, remote, partitionOf(frame));
     // The replica counts malformed frames and does nothing else with them.
     if (remote.verdict === 'accepted' || kind === 'malformed') this.#events.receive(from, frame);
@@ -67,9 +74,15 @@ export class VersionGate implements Omit<LinkEvents, 'published'> {
   /** Takes the messages of a peer. Only one node of this region receives an announcement directly, and the others get it relayed. */
   overhear(messages: readonly PeerMessage[]): void {
     for (const message of messages) {
-      if (message.kind === 'relay' && kindOf(message.frame) === 'announcement')
+      if (message.kind === 'relay' && kindOf(message.frame) === 'supported')
         this.#accept(message.region, this.#remote(message.region));
     }
+  }
+
+  rejections(): { readonly region: RegionId; readonly detail: string }[] {
+    return [...this.#remotes].flatMap(([region, { verdict, oldVersion }]) =>
+      verdict === 'rejected' ? { region, detail: unsupportedVersion('region', oldVersion) } : [],
+    );
   }
 
   regionUp(region: RegionId): void {
@@ -101,7 +114,7 @@ export class VersionGate implements Omit<LinkEvents, 'published'> {
     if (++seen.count < heartbeatsMin || nowMs() - seen.sinceMs < silenceMsMin) return;
     remote.verdict = 'rejected';
     takeHeld(remote);
-    const detail = unsupportedVersion('region');
+    const detail = unsupportedVersion('region', remote.oldVersion);
     log.warn({ region, code: 'PROTOCOL_VERSION', detail }, 'rejected a region');
     onRejected(region, detail);
   }
@@ -109,7 +122,7 @@ export class VersionGate implements Omit<LinkEvents, 'published'> {
   #remote(region: RegionId): Remote {
     let remote = this.#remotes.get(region);
     if (remote === undefined) {
-      remote = { verdict: 'unknown', isUp: false, heartbeats: new Map(), held: [], heldBytes: 0 };
+      remote = { verdict: 'unknown', oldVersion: '0.1', isUp: false, heartbeats: new Map(), held: [], heldBytes: 0 };
       this.#remotes.set(region, remote);
     }
     return remote;
@@ -128,20 +141,26 @@ function takeHeld(remote: Remote): Remote['held'] {
 }
 
 /*
- * A frame of link protocol 5 starts with that number, two bytes of the partition and one byte for the kind of message. An
- * announcement is a pull of the log with origin 1. Only these bytes are read here, because the replica decodes every frame anyway.
+ * A frame of link protocol 5 starts with that number, two bytes of the partition and one byte for the kind of message. Up to 0.3, an
+ * announcement is a pull of the log with origin 1, from the number of features. Only these bytes are read here, because the replica
+ * decodes every frame anyway.
  */
 const frameVersion = 5;
 const headerBytes = 4;
 const originBytes = 6;
-const kinds = { heartbeat: 0, pull: 1 } as const;
+const kinds = { heartbeat: 0, pull: 1, voters: 16, clockAsk: 24, announcement: 32 } as const;
 const announcementOrigin = 1;
+/** A 0.3 region announces the features of 0.2 while one of its members has never connected, but it also sends the first two of these. */
+const laterKinds: ReadonlySet<number | undefined> = new Set([kinds.voters, kinds.clockAsk, kinds.announcement]);
 
-function kindOf(frame: Uint8Array): 'announcement' | 'heartbeat' | 'other' | 'malformed' {
+function kindOf(frame: Uint8Array): 'supported' | 'featuresOf02' | 'heartbeat' | 'other' | 'malformed' {
   if (frame.length < headerBytes || frame[0] !== frameVersion) return 'malformed';
   if (frame[3] === kinds.heartbeat) return 'heartbeat';
-  if (frame[3] !== kinds.pull || frame.length < headerBytes + originBytes) return 'other';
-  return new ByteReader(frame.subarray(headerBytes)).u48() === announcementOrigin ? 'announcement' : 'other';
+  if (laterKinds.has(frame[3])) return 'supported';
+  if (frame[3] !== kinds.pull || frame.length <= headerBytes + originBytes) return 'other';
+  const reader = new ByteReader(frame.subarray(headerBytes));
+  if (reader.u48() !== announcementOrigin) return 'other';
+  return reader.u8() >= features.length ? 'supported' : 'featuresOf02';
 }
 
 function partitionOf(frame: Uint8Array): number {

@@ -16,8 +16,6 @@ const pollMs = 100;
 const announceMs = 250;
 /** How long a restarted node waits for a quorum before it reports ready for local reads only. */
 const quorumPatienceMs = 10_000;
-/** A peer of 0.2 does not report whether it reaches the others. After this time, no DNS cache of 30 s still hides its address. */
-const oldPeerStartMs = 35_000;
 /** Holds {@link fingerprintOf} the last start that caught up with the region. */
 const provenKey = 'server/proven-settings';
 
@@ -36,8 +34,6 @@ export class Maintenance {
   readonly #sources: MaintenanceSources;
   readonly #node: NodeId;
   readonly #admissions: Admissions | null;
-  /** The time of each member's last handshake. */
-  readonly #metAtMs = new Map<NodeId, number>();
   #phase: Presence['phase'] = 'serving';
   /** Why `/readyz?mode=rolling` fails. It stays null once it is null, so that losing the quorum keeps local reads reachable. */
   #unready: string | null = 'the node is catching up with the region';
@@ -65,8 +61,6 @@ export class Maintenance {
   }
 
   met(hello: PeerHello, features: ReadonlySet<string>): void {
-    if (this.#sources.directory().some(({ node }) => node === hello.node))
-      this.#metAtMs.set(hello.node, performance.now());
     this.#admissions?.met(hello, features);
   }
 
@@ -115,11 +109,7 @@ export class Maintenance {
   #quorumsHeld(): number[] {
     // A removed node may never learn that it has left its partitions.
     if (this.#sources.isRemoved()) return [];
-    const peers = this.#peers();
-    for (const [node, metAtMs] of this.#metAtMs)
-      if (peers.get(node) === null && performance.now() - metAtMs < oldPeerStartMs)
-        peers.set(node, { phase: 'starting', links: 1 });
-    return quorumsHeld({ ...this.#view(), peers });
+    return quorumsHeld(this.#view());
   }
 
   /** Only nodes that use the result pay for the consistent read. */

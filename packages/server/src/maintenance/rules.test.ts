@@ -30,7 +30,7 @@ describe('a restarted node', () => {
   test.each([
     ['waits for a member that a peer reaches', { a: 'serving 2' }, ['c']],
     ['does not wait for a member that is down', { a: 'serving 1' }, []],
-    ['waits for every member while a peer runs 0.2', { a: '' }, ['c']],
+    ['waits for every member until a peer has reported', { a: '' }, ['c']],
     ['waits for nothing when it reaches all', { a: '', c: 'serving 2' }, []],
   ])('%s', (_, peers, missing) => {
     expect(missingLinks(viewOf(peers))).toEqual(missing);
@@ -44,7 +44,8 @@ describe('a restarted node', () => {
 
 describe('a stopping node', () => {
   test.each<[string, Record<string, string>, Sketch, number[]]>([
-    ['leaves a healthy region', { a: 'serving 2', c: '' }, {}, []],
+    ['leaves a healthy region', { a: 'serving 2', c: 'serving 2' }, {}, []],
+    ['stays until a voter that has just connected reports its presence', { a: 'serving 2', c: '' }, {}, [0]],
     ['stays while a voter is down', { a: 'serving 1' }, {}, [0]],
     ['stays while a voter catches up', { a: 'serving 2', c: 'starting 2' }, {}, [0]],
     ['stays while a rebuilt member is a learner', { a: 'serving 2', c: 'serving 2' }, { groups: ['ab+c'] }, [0]],
@@ -55,7 +56,7 @@ describe('a stopping node', () => {
     ['leaves a region of two, which can never spare it', { a: 'serving 1' }, { members: 'ab' }, []],
     [
       'stays for a single partition',
-      { a: '', c: '', d: '' },
+      { a: 'serving 2', c: 'serving 2', d: 'serving 2' },
       { members: 'abcde', groups: ['abcde', 'abc', 'abe', 'ace'], replication: 3 },
       [2],
     ],

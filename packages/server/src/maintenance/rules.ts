@@ -12,7 +12,7 @@ export interface RegionView {
   readonly node: NodeId;
   /** Including this node. */
   readonly members: readonly NodeId[];
-  /** The connected members. A member of version 0.2 reports no presence. */
+  /** The connected members. Null: the member has not reported its presence yet. */
   readonly peers: ReadonlyMap<NodeId, Presence | null>;
   readonly partitions: readonly PartitionStatus[];
   /** The setting; 0 means every member. */
@@ -46,7 +46,7 @@ export function quorumsHeld(view: RegionView): number[] {
   if ([...peers.values()].every((presence) => presence?.phase === 'stopping')) return [];
   const remains = (voter: NodeId): boolean => {
     if (!peers.has(voter)) return false;
-    const phase = peers.get(voter)?.phase ?? 'serving';
+    const phase = peers.get(voter)?.phase ?? 'starting';
     // Of several stopping nodes, the one with the highest name goes first, and the others wait for it.
     return phase === 'serving' || (phase === 'stopping' && voter < node);
   };

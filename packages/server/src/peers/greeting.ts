@@ -1,4 +1,5 @@
 import type { NodeId, Random } from '@skerry/base';
+import { previousRelease, releaseOf } from '@skerry/replica';
 import {
   closeWithReason,
   handshakeMsMax,
@@ -87,8 +88,10 @@ export async function greet(
       setTimeout(() => socket.terminate(), limits.handshakeMs).unref();
       return { code: 'TIMEOUT', detail: 'disconnected by fault injection' };
     }
-    if (features === null)
-      return refuse(socket, { code: 'PROTOCOL_VERSION', detail: unsupportedVersion('node'), node: hello.node });
+    if (features === null || releaseOf(features) < previousRelease) {
+      const detail = unsupportedVersion('node', features === null ? '0.1' : '0.2');
+      return refuse(socket, { code: 'PROTOCOL_VERSION', detail, node: hello.node });
+    }
     if (dialed !== undefined && hello.node !== dialed.node)
       return refuse(socket, {
         code: 'WRONG_NODE',

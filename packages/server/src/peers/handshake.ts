@@ -1,10 +1,7 @@
 import { isName, type NodeId, type RegionId, replicaId, replicaIdMax, type ReplicaId } from '@skerry/base';
 import { z } from 'zod';
 
-/**
- * Raised with every change of the hello, of the layout of peer frames, of the commands in the log, and of the records of the
- * applied state, which snapshots carry. Both sides must have the same one.
- */
+/** Both sides must have the same one. Formats grow by tagged fields and the cluster version instead. */
 export const peerProtocolVersion = 7;
 
 /** What the first frame of each side says, as JSON text; every later frame is binary. */
@@ -45,7 +42,8 @@ export interface PeerRefusal {
   readonly isTheirs?: true;
 }
 
-const helloSchema = z.strictObject({
+/** Unknown fields are skipped. Version 0.3 rejects them, so fields that it must get go into the features header. */
+const helloSchema = z.object({
   peerProtocolVersion: z.int(),
   cluster: z.string(),
   region: z.string().refine(isName),
@@ -74,7 +72,7 @@ export function readHello(text: string, own: PeerHello): PeerHello | PeerRefusal
     };
   }
   const parsed = helloSchema.safeParse(json);
-  if (!parsed.success) return { code: 'MALFORMED_FRAME', detail: 'the hello has a missing or unknown field' };
+  if (!parsed.success) return { code: 'MALFORMED_FRAME', detail: 'the hello has a missing or invalid field' };
   const hello = { ...parsed.data, replica: replicaId(parsed.data.replica) } as PeerHello;
   if (hello.cluster !== own.cluster)
     return { code: 'WRONG_CLUSTER', detail: `received cluster ${hello.cluster}, expected ${own.cluster}` };

@@ -1,5 +1,5 @@
 import { DecodeError, type NodeId, type ReplicaId } from '@skerry/base';
-import { decodePeerFrame, type PeerMessage } from '@skerry/replica';
+import { decodePeerFrame, releaseOf, type PeerMessage, type Release } from '@skerry/replica';
 import { closeWithReason, Keepalive, nodeCloseCode } from '@skerry/sockets';
 import type { RawData, WebSocket } from 'ws';
 import type { PeerLimits } from '../limits.ts';
@@ -32,6 +32,7 @@ export class PeerLink {
   readonly replica: ReplicaId;
   /** Of the other side. */
   readonly process: string;
+  readonly release: Release;
   readonly dialledHere: boolean;
   readonly #socket: WebSocket;
   readonly #keepalive: Keepalive;
@@ -43,7 +44,7 @@ export class PeerLink {
   #ownNote = '';
   #ended = false;
 
-  constructor(socket: WebSocket, { hello, durationMs }: Greeted, options: PeerLinkOptions) {
+  constructor(socket: WebSocket, { hello, features, durationMs }: Greeted, options: PeerLinkOptions) {
     this.#socket = socket;
     this.#options = options;
     const onDead = (): void => (this.isCut ? this.#end(false) : this.terminate());
@@ -58,6 +59,7 @@ export class PeerLink {
     this.node = hello.node;
     this.replica = hello.replica;
     this.process = hello.process;
+    this.release = releaseOf(features);
     this.dialledHere = options.dialledHere;
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
     socket.on('ping', (data: Buffer) => {

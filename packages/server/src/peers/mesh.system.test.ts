@@ -3,6 +3,7 @@ import { nodeId, partitionId, regionId, replicaId } from '@skerry/base';
 import { MemoryStorage, type PeerMessage } from '@skerry/replica';
 import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
+import { handshakeWords } from '@skerry/replica';
 import { featuresHeader } from './features.ts';
 import { peerProtocolVersion, type PeerHello } from './handshake.ts';
 import { keptLog } from '../testing/logs.ts';
@@ -25,7 +26,8 @@ async function connect(a: TestNode, b: TestNode): Promise<void> {
   await until('a link', () => linked(a, b) && linked(b, a));
 }
 
-const dial = ({ url }: TestNode): WebSocket => new WebSocket(url, { headers: { [featuresHeader]: '' } });
+const dial = ({ url }: TestNode): WebSocket =>
+  new WebSocket(url, { headers: { [featuresHeader]: handshakeWords.join() } });
 
 /** Says hello to `to` as `hello`, by hand; resolves to the reason of the close, or to null once it is answered. */
 async function sayHello(to: TestNode, hello: PeerHello): Promise<string | null> {
@@ -106,6 +108,12 @@ describe('features', () => {
     await connect(a, b);
     expect([a.events, b.events]).toEqual([['up b z'], ['up a x y']]);
   });
+
+  test('a field of the hello that a later release has added is skipped', async () => {
+    const [a, b] = [await start('a'), await start('b', { hello: { later: 1 } as object })];
+    await connect(a, b);
+    expect([a.events, b.events]).toEqual([['up b'], ['up a']]);
+  });
 });
 
 describe('the handshake refuses', () => {
@@ -159,9 +167,9 @@ describe('the handshake refuses', () => {
       'MALFORMED_FRAME: the first frame is not a hello',
     ],
     [
-      'an unknown field',
+      'a missing field',
       (socket: WebSocket) => socket.send('{"x":1}'),
-      'MALFORMED_FRAME: the hello has a missing or unknown field',
+      'MALFORMED_FRAME: the hello has a missing or invalid field',
     ],
     ['silence', () => {}, 'TIMEOUT: no hello was received'],
   ])('%s', async (_, say, reason) => {

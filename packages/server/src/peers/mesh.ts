@@ -1,5 +1,5 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
-import type { DirectoryEntry, PeerMessage } from '@skerry/replica';
+import { releaseOf, releaseText, type DirectoryEntry, type PeerMessage, type Release } from '@skerry/replica';
 import type { Dialer } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { peerDialer } from './dial-peer.ts';
@@ -28,8 +28,8 @@ export interface PeerMeshOptions extends PeerContext {
   readonly incarnations: Incarnations;
   /** Default: every node counts as a member. */
   readonly isMember?: (node: NodeId) => boolean;
-  /** A peer that lacks one of these could not read the region's log or snapshots. Default: none. */
-  readonly requiredFeatures?: () => readonly string[];
+  /** A peer of an earlier release could not read the region's log or snapshots. Default: every release that can connect. */
+  readonly clusterVersion?: () => Release;
   readonly events: PeerEvents;
 }
 
@@ -81,6 +81,14 @@ export class PeerMesh {
     for (const link of this.#links.values()) {
       const admitted = entries.find(({ node }) => node === link.node)?.replica ?? link.replica;
       if (admitted !== link.replica) link.close('WRONG_INCARNATION', 'the member was replaced');
+    }
+  }
+
+  /** Closes the connections to nodes whose release is older than the cluster version. */
+  rejectOldPeers(): void {
+    for (const link of this.#links.values()) {
+      const refusal = this.#refusalOfRelease(link.node, link.release);
+      if (refusal !== null) link.close(refusal.code, refusal.detail);
     }
   }
 
@@ -240,8 +248,10 @@ export class PeerMesh {
         this.#noteRefusal(dialled, greeted);
         return false;
       }
-      // Another connection may have been made while this one was greeting.
-      const refusal = this.#yieldsTo(this.#links.get(greeted.hello.node), greeted.hello, dialledHere);
+      // The cluster may have been finalized, or another connection made, while this one was greeting.
+      const refusal =
+        this.#refusalOfRelease(greeted.hello.node, releaseOf(greeted.features)) ??
+        this.#yieldsTo(this.#links.get(greeted.hello.node), greeted.hello, dialledHere);
       const link = new PeerLink(socket, greeted, {
         dialledHere,
         limits,
@@ -267,11 +277,8 @@ export class PeerMesh {
   }
 
   async #admit(hello: PeerHello, features: ReadonlySet<string>, dialledHere: boolean): Promise<PeerRefusal | null> {
-    const missing = this.#options.requiredFeatures?.().find((feature) => !features.has(feature));
-    if (missing !== undefined) {
-      const detail = `the region uses the feature ${missing}, which the node lacks: upgrade the node to 0.3`;
-      return { code: 'PROTOCOL_VERSION', detail, node: hello.node };
-    }
+    const tooOld = this.#refusalOfRelease(hello.node, releaseOf(features));
+    if (tooOld !== null) return tooOld;
     this.#options.events.met?.(hello, features);
     // Two removed nodes that have since lost their disks would otherwise elect each other and form a second region.
     if (features.has(emptyWords.new) && this.#options.isMember?.(hello.node) === false)
@@ -286,6 +293,13 @@ export class PeerMesh {
     }
     if (this.#stopped) return { code: 'STOPPING', detail: 'the node is shutting down' };
     return this.#yieldsTo(this.#links.get(hello.node), hello, dialledHere);
+  }
+
+  #refusalOfRelease(node: NodeId, release: Release): PeerRefusal | null {
+    const version = this.#options.clusterVersion?.() ?? release;
+    if (release >= version) return null;
+    const detail = `the cluster version is ${releaseText(version)}, and the node runs ${releaseText(release)}: upgrade the node`;
+    return { code: 'PROTOCOL_VERSION', detail, node };
   }
 
   /** Null if a new connection may take the place of `existing`. */

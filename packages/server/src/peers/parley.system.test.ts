@@ -1,4 +1,5 @@
 import { nodeId, replicaId, SeededRandom } from '@skerry/base';
+import { handshakeWords } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { defaultPeerLimits } from '../limits.ts';
 import { silentLog } from '../testing/logs.ts';
@@ -16,7 +17,7 @@ test('a voter that says it waits for its data is asked again, whoever of the two
   const limits = { ...defaultPeerLimits, redialMsMax: 250 };
   const bootstrapCheck = new BootstrapCheck({
     own: { ...b.mesh.hello, node, replica: replicaId(7), process: '7000000000000000' },
-    features: [],
+    features: handshakeWords,
     voters: [{ node: b.node, peerUrl: b.url }],
     others: [],
     limits,
@@ -34,7 +35,7 @@ test('a voter that says it waits for its data is asked again, whoever of the two
     host: '127.0.0.1',
     port: 0,
     limits,
-    features: () => [bootstrapCheck.word],
+    features: () => [...handshakeWords, bootstrapCheck.word],
     greeter: () => bootstrapCheck,
     link: () => null,
   });

@@ -19,6 +19,7 @@ import type {
 } from '@skerry/replica';
 import { isOwnKey } from '../access/rights.ts';
 import type { ReplicaLike } from '../replica-like.ts';
+import { currentRelease, type UpgradeStatus } from '@skerry/replica';
 
 export type FakeEvent =
   | { readonly kind: 'request'; readonly handle: RequestHandle; readonly request: ClientRequest }
@@ -183,8 +184,10 @@ export class FakeReplica implements ReplicaLike {
     return idle ? null : { batch, messages, answers, parked: [], directory, link, regions };
   }
 
-  featuresInUse(): readonly string[] {
-    return [];
+  readonly clusterVersion: number = currentRelease;
+
+  upgradeStatus(): UpgradeStatus {
+    return { release: '0.4', clusterVersion: '0.4', state: 'finalized', obstacles: [], regions: [] };
   }
 
   msSinceOtherWriter(): number {

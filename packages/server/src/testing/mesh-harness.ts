@@ -8,6 +8,7 @@ import { Incarnations } from '../peers/incarnations.ts';
 import { listenForPeers, type PeerListener } from '../peers/listener.ts';
 import { PeerMesh, type PeerMeshOptions } from '../peers/mesh.ts';
 import { silentLog } from './logs.ts';
+import { handshakeWords } from '@skerry/replica';
 
 /** Memory that is durable at once. */
 export function instantStorage(memory: MemoryStorage = new MemoryStorage()): Storage {
@@ -44,6 +45,7 @@ export async function startMeshNode(
     readonly limits?: Partial<PeerLimits>;
     readonly storage?: Storage;
     readonly seed?: number;
+    /** In addition to the words of this release. */
     readonly features?: readonly string[];
     readonly log?: Logger;
     readonly certificates?: LiveCertificates | null;
@@ -61,7 +63,7 @@ export async function startMeshNode(
     port: 0,
     certificates,
     limits,
-    features: () => features,
+    features: () => [...handshakeWords, ...features],
     greeter: () => mesh,
     link: () => null,
   });
@@ -76,14 +78,14 @@ export async function startMeshNode(
       process: `${name.charCodeAt(0).toString(16)}00000000000000`,
       ...options.hello,
     },
-    features: () => features,
+    features: () => [...handshakeWords, ...features],
     contacts,
     certificates,
     incarnations: new Incarnations(options.storage ?? instantStorage()),
     limits,
     events: {
       peerUp: (peer, known) => {
-        events.push(['up', peer, ...known].join(' '));
+        events.push(['up', peer, ...[...known].filter((word) => !handshakeWords.includes(word))].join(' '));
         testNode.onUp();
       },
       peerDown: (peer, reset) => events.push(`down ${peer}${reset ? ' reset' : ''}`),

@@ -184,6 +184,7 @@ export class Nonsense {
       program: () => ({ steps: this.#few(() => programStep(2)), consistent: this.#rarely(() => false, true) }),
       purge: () => ({ key: key() }),
       historyStatus: () => ({}),
+      finalizeUpgrade: () => ({}),
       setHistory: () => ({ enabled: this.#rarely(() => false, true) }),
       set: () => ({ ...access(), ...copies('w'), ...leased(), ...explained(), value: this.#bytes() }),
       delete: () => ({ ...access(), ...copies('w') }),

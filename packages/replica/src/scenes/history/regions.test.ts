@@ -105,7 +105,7 @@ it.each([
   expect(isInStoredHistory(world.world('r2'), 'n1', 'secret')).toBe(false);
 });
 
-it('a state exchange is recorded with the origin of each value', () => {
+it('a state exchange is recorded with the origin and author of each value', () => {
   const { world, at, converge } = started({ nodes: [1, 1], limits: { regionLogBytesMax: 256 } });
   at('r1')(set('k', 'first'));
   converge();
@@ -114,7 +114,7 @@ it('a state exchange is recorded with the origin of each value', () => {
   world.run(3_000);
   world.heal();
   converge();
-  expect(linesOf(at('r2'))).toEqual(['29 r1 null', 'first r1 null']);
+  expect(linesOf(at('r2'))).toEqual(['29 r1 ann', 'first r1 null']);
 });
 
 it('a region that was added later names the origin of old values, and does not claim that they were missing before', () => {

@@ -1,7 +1,6 @@
 import { nodeId, type NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { partitionOf, type Answer, type MemberSpec } from '@skerry/api';
-import { features } from '../../state/features.ts';
 import type { PeerMessage } from '../../turn/peer-message.ts';
 import { get, set, valueOf, World, type Call, type WorldOptions } from '../../testing/world.ts';
 
@@ -26,7 +25,6 @@ function grown(options: Partial<WorldOptions> = {}): World {
     votersAtStart: 3,
     partitionCount,
     replication: null,
-    featuresOf: () => features,
     limits: { logKeepEntries: 20 },
     ...options,
   });
@@ -68,7 +66,7 @@ function entriesOf(answer: Answer): readonly string[] {
 }
 
 it('a partition stays with those who have it while no majority of its next holders is there', () => {
-  const world = new World({ partitionCount, replication: 2, featuresOf: () => features });
+  const world = new World({ partitionCount, replication: 2 });
   world.until(
     () => world.leader() !== null && world.replica('n1').partitionsForTests[0]?.state.placement.table() != null,
   );

@@ -1,13 +1,14 @@
 import { regionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { features, goesByNames, namesFeature } from '../../state/features.ts';
+import { goesByNames, namesFeature } from '../../state/features.ts';
 import { del, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { filled, goes, isSplit, split, stays } from '../../testing/splits.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
+import { handshakeWords } from '../../turn/announcement.ts';
 
 /** A region stays on the legacy rule while its nodes announce only these features. */
-const withoutCausalMerge = features.filter((feature) => feature !== namesFeature);
+const withoutCausalMerge = handshakeWords.filter((feature) => feature !== namesFeature);
 
 /** The rule of every replica on the running nodes. */
 function rules(world: World): ('causal' | 'legacy')[] {
@@ -62,7 +63,7 @@ describe('a cluster with state of the legacy rule', () => {
     const upgraded = new Set<string>();
     const world = new World({
       partitionCount: 2,
-      featuresOf: (name) => (upgraded.has(name) ? features : withoutCausalMerge),
+      featuresOf: (name) => (upgraded.has(name) ? handshakeWords : withoutCausalMerge),
     });
     world.awaitLeader();
     for (const key of [stays, goes]) world.settle(world.call('n1', set(key, 'x')));
@@ -83,18 +84,10 @@ describe('a cluster with state of the legacy rule', () => {
     expect([distinctRules(world), valueOf(world.settle(world.call('n1', get(stays))))]).toEqual([['causal'], 'x']);
   });
 
-  it('waits for a member that is down and did not support it when last connected', () => {
-    const { world, upgrade } = legacyRegion();
-    world.run(500);
-    world.crash('n3');
-    for (const name of ['n1', 'n2']) upgrade(name);
-    expect(distinctRules(world)).toEqual(['legacy']);
-  });
-
   it('does not wait for another region, and still converges with it', () => {
     const world = started(2, {
       nodes: [2, 2],
-      featuresOf: (region) => (region === regionId('r2') ? withoutCausalMerge : features),
+      featuresOf: (region) => (region === regionId('r2') ? withoutCausalMerge : handshakeWords),
     });
     expect(world.regions.map((region) => goesByNames(header(world, region)))).toEqual([true, false]);
     world.ask('r1', del('by-r2'));

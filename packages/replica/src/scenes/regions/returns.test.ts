@@ -2,7 +2,7 @@ import { partitionId, regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ValueChange, ValueType } from '@skerry/api';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
-import { features, goesByNames, namesFeature } from '../../state/features.ts';
+import { goesByNames, namesFeature } from '../../state/features.ts';
 import {
   addElement,
   del,
@@ -18,6 +18,7 @@ import {
 } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, versionIn } from '../../testing/world.ts';
+import { handshakeWords } from '../../turn/announcement.ts';
 
 // A region that comes back joins: names remember, stamps choose.
 
@@ -269,7 +270,7 @@ describe('a region that has burned down and is evicted', () => {
 });
 
 describe('regions on the legacy merge rule', () => {
-  const earlier = features.filter((feature) => feature !== namesFeature);
+  const earlier = handshakeWords.filter((feature) => feature !== namesFeature);
 
   it('converge by state exchange while they cannot switch', () => {
     const world = started(2, { ...noLogs, nodes: [2, 2], featuresOf: () => earlier });
@@ -286,7 +287,7 @@ describe('regions on the legacy merge rule', () => {
     let isUpgraded = false;
     const world = started(2, {
       nodes: [2, 2],
-      featuresOf: (region) => (region === late && !isUpgraded ? earlier : features),
+      featuresOf: (region) => (region === late && !isUpgraded ? earlier : handshakeWords),
     });
     world.ask('r1', set('k', 'x'));
     deleteUnheard(world, [set('mine', 'y')]);
@@ -307,7 +308,7 @@ describe('regions on the legacy merge rule', () => {
     'a region that was stopped in the stage "%s" of a re-seeding joins after its upgrade',
     (stage) => {
       let isUpgraded = false;
-      const world = started(3, { nodes: [1, 2, 1], featuresOf: () => (isUpgraded ? features : earlier) });
+      const world = started(3, { nodes: [1, 2, 1], featuresOf: () => (isUpgraded ? handshakeWords : earlier) });
       const r2 = world.world('r2');
       world.ask('r1', set('k', 'x'));
       world.until(() => world.isConverged());

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { regionId, } from '@skerry/base';
+import { regionId } from '@skerry/base';
 import type { Operation } from '@skerry/api';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';

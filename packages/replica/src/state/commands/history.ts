@@ -3,7 +3,7 @@ import type { ReplicaId } from '@skerry/base';
 import { commandId, type CommandId } from '../command-id.ts';
 import { noteFeature, revisionsFeature } from '../features.ts';
 import { restoreGap } from '../history/facts.ts';
-import { purgedKeysLayout, type PurgedKey } from '../history/purges.ts';
+import { purgedKeysLayout, type PurgedKey } from '../history/purged-key.ts';
 import { scrub } from '../history/scrub.ts';
 import { trim } from '../history/trimming.ts';
 import { valueAt, type Changes, type Writes } from '../machine.ts';
@@ -41,7 +41,7 @@ export const purges: Writes<PurgeCommand> = {
       const below = current === null ? values.nextStamp() : valueStamp(current);
       noteFeature(revisionsFeature, header);
       values.history.purge(key, below);
-      values.own.attach({ kind: 'purge', key, below });
+      values.own.purge({ key, below });
       return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : below };
     },
   },

@@ -3,6 +3,8 @@ import { noteFeature, zonesFeature } from '../features.ts';
 import type { Changes } from '../machine.ts';
 import { rulesLayout, traitsLayout, type MemberTraits, type PlacementRules } from '../cluster/placement.ts';
 import { count, list, node } from '../record.ts';
+import { isFinalized } from '../cluster-version.ts';
+import { moveVoterRecord } from '../legacy/voter-slot.ts';
 
 /** Of partition 0, which has the table of places. */
 export type PlacementCommand =
@@ -37,6 +39,8 @@ export const placement: Changes<PlacementCommand> = {
     apply({ placement: all, header, outcome }, { traits }) {
       all.setTraits(traits.node, traits);
       noteFeature(zonesFeature, header);
+      // A leader can propose the voter record in its old form just before it applies the finalization.
+      if (isFinalized(header.clusterVersion)) moveVoterRecord({ header, placement: all });
       outcome.membersChanged = true;
     },
   },

@@ -4,6 +4,7 @@ import type { Changes } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text } from '../record.ts';
 import type { LogPiece, NextLog, RegionChange, Reports } from '../regions/region-changes.ts';
 import { nodesLayout, reportLayout } from '../regions/region-record.ts';
+import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 
 export type RegionCommand =
   /** Taken from the position that the state has. */
@@ -14,6 +15,8 @@ export type RegionCommand =
   | { readonly kind: 'safeEviction' }
   /** The rest of the transactions that are held back from this log will never come. */
   | { readonly kind: 'discardHeld'; readonly origin: ReplicaId }
+  /** Of partition 0. */
+  | { readonly kind: 'voterRecord'; readonly record: VoterRecord }
   | ({ readonly kind: 'nextLog' } & NextLog);
 
 export const regions: Changes<RegionCommand> = {
@@ -58,6 +61,13 @@ export const regions: Changes<RegionCommand> = {
     code: 71,
     fields: { origin: replica },
     apply: ({ regions: all }, { origin }) => all.arrivals.discard(origin),
+  },
+  voterRecord: {
+    code: 121,
+    fields: { record: voterRecordLayout },
+    apply({ header }, command) {
+      header.voters = command.record;
+    },
   },
   nextLog: {
     code: 49,

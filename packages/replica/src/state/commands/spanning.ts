@@ -3,7 +3,7 @@ import type { TxnOperation } from '@skerry/api';
 import type { Stamp } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
 import { abroadFeature, noteFeature, spanningFeature } from '../features.ts';
-import { leaseMark } from '../leases/lease-mark.ts';
+import { leaseMark } from '../legacy/lease-mark.ts';
 import { deleteKey, type Changes, type Machine } from '../machine.ts';
 import { NativeTxn } from '../program/native.ts';
 import { list } from '../record.ts';
@@ -30,6 +30,7 @@ import {
 import type { LetIn, SpanningOperation } from '../transactions/txn-layout.ts';
 import type { WriteResult } from '../values/values.ts';
 import { wholeLayout, type Whole } from '../regions/whole.ts';
+import { isFinalized } from '../cluster-version.ts';
 
 /**
  * What a transaction over several partitions puts into their logs, in this order. `id`: names it in the log that it is for, where a leader
@@ -266,9 +267,9 @@ function bytesOf(results: readonly TxnResult[]): number {
   return results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 }
 
-/** Other regions see by the stamp what hangs on a lease; see `lease-marks.ts`. */
 function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): Stamp {
-  return lease === null ? stamp : { ...stamp, replica: leaseMark(header.origin, { key: null }) };
+  if (lease === null || isFinalized(header.clusterVersion)) return stamp;
+  return { ...stamp, replica: leaseMark(header.origin, { key: null }) };
 }
 
 /** What this partition writes for it is not all. */

@@ -1,6 +1,6 @@
 import { equalBytes, type RegionId } from '@skerry/base';
 import { equalStamps, partOf, registerValue, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
-import { leasedBy } from '../leases/lease-mark.ts';
+import { leasedBy } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { KeyRecord, KeyRevisions } from '../values/key-record.ts';
 import { ChangeLog } from './change-log.ts';
@@ -68,9 +68,9 @@ export class History {
     const { revisions } = record;
     const { baseRevision } = this.facts;
     const stamp = valueStamp(record.value);
-    // Only the region that wrote the value has its lease; the others recognize a mark in its timestamp.
+    // Only the region that wrote the value has its lease.
     const isLeased =
-      record.lease !== null || (part.dot.replica !== this.#header.origin && leasedBy(key, record.value) !== null);
+      record.lease !== null || (part.dot.replica !== this.#header.origin && leasedBy(key, record) !== null);
     const isCounted = revisions !== undefined && revisions.modRevision >= baseRevision;
     return {
       modRevision: isCounted ? revisions.modRevision : baseRevision,

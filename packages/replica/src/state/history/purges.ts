@@ -1,9 +1,10 @@
 import { compareText } from '@skerry/base';
 import { compareStamps, stampMax, type Stamp } from '@skerry/crdt';
 import type { MachineParts } from '../machine-parts.ts';
-import { count, decoded, encoded, list, record, stamp, text, type Field } from '../record.ts';
+import { count, decoded, encoded, record, stamp } from '../record.ts';
 import type { Version } from './chunk.ts';
 import { requestScrub } from './facts.ts';
+import type { PurgedKey } from './purged-key.ts';
 
 interface Purge {
   /** The key's values with a lower timestamp are purged. */
@@ -13,14 +14,6 @@ interface Purge {
 }
 
 const layout = record<Purge>({ below: stamp, scrub: count });
-
-/** A purge as regions exchange it. */
-export interface PurgedKey {
-  readonly key: string;
-  readonly below: Stamp;
-}
-
-export const purgedKeysLayout: Field<readonly PurgedKey[]> = list(record<PurgedKey>({ key: text, below: stamp }));
 
 /** The most purges that are kept after their scrub. */
 const keptMax = 4_096;

@@ -2,7 +2,8 @@ import { assert } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import type { Holding, KeyRecord } from '../values/key-record.ts';
-import { leaseMark } from './lease-mark.ts';
+import { leaseMark } from '../legacy/lease-mark.ts';
+import { isFinalized } from '../cluster-version.ts';
 
 /*
  * How puts, locks and unlocks change the lease of a key. The `after` functions change nothing, so a program can evaluate all of its steps
@@ -60,15 +61,14 @@ export function afterUnlock(current: Holding | null, session: string): Holding |
 }
 
 /**
- * Writes a register with exactly this holding. The caller has checked the key's type and the value's size. A key that its lease will
- * delete gets the mark by which other regions delete it if this region is evicted.
+ * Writes a register with exactly this holding. The caller has checked the key's type and the value's size.
  */
 export function putRegister(
   { leases, values, header }: Pick<Machine, 'leases' | 'values' | 'header'>,
   key: string,
   { value, flags, lease, lockIndex }: Holding & { readonly value: Uint8Array; readonly flags: bigint },
 ): Stamp {
-  const isMarked = lease !== null && !leases.releases(lease);
+  const isMarked = !isFinalized(header.clusterVersion) && lease !== null && !leases.releases(lease);
   const stamp = isMarked ? { ...values.nextStamp(), replica: leaseMark(header.origin, { key: null }) } : null;
   const end = values.write(key, { type: 'register', value, flags }, { lease, lockIndex }, stamp);
   assert('stamp' in end, 'a checked write of a register cannot fail', { key });

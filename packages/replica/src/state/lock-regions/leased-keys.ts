@@ -1,9 +1,10 @@
 import type { RegionId } from '@skerry/base';
 import { prefixEnd } from '@skerry/api';
-import { leasedBy } from '../leases/lease-mark.ts';
+import { leasedBy } from '../leases/lease-owner.ts';
 import type { Machine } from '../machine.ts';
 import { isGone } from '../regions/ended-logs.ts';
-import { bytesToDecode, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
+import { bytesToDecode, mayBeLeased, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
+import { isFinalized } from '../cluster-version.ts';
 
 /** The most records that one command reads from the index of leased keys, and again from the keys themselves. */
 export const leaseScanMax = 20_000;
@@ -44,8 +45,8 @@ export class LeasedKeys {
   remote(regions: readonly RegionId[], keys: Keys): LeasedKey {
     if (regions.length === 0) return null;
     const { header, regions: known } = this.#machine;
-    return this.#scan(keys, (key, { value }) => {
-      const origin = leasedBy(key, value);
+    return this.#scan(keys, (key, record) => {
+      const origin = leasedBy(key, record);
       if (origin === null || isGone(origin, { header, region: known.own })) return false;
       return regions.some((region) => region === header.origins.get(origin)?.region);
     });
@@ -62,14 +63,15 @@ export class LeasedKeys {
   }
 
   #scan({ prefix, includes }: Keys, isLeased: (key: string, record: KeyRecord) => boolean): LeasedKey {
-    const { store, keys } = this.#machine;
+    const { store, keys, header } = this.#machine;
     const end = prefixEnd(prefix);
     const range = { from: keys.user(prefix), to: end === null ? keys.userTo : keys.user(end) };
     for (const { key: name, value } of store.scan(range)) {
       if (this.#recordsLeft-- <= 0) return 'unknown';
       const key = name.slice(keys.userFrom.length);
-      // Only registers have leases, and they cost nothing to decode.
-      if (bytesToDecode(value) === 0 && isLeased(key, viewKeyRecord(value)) && includes(key)) return { key };
+      // Version 0.3 misses a register that hides another type, and all replicas must decide alike.
+      const isCandidate = isFinalized(header.clusterVersion) ? mayBeLeased(value) : bytesToDecode(value) === 0;
+      if (isCandidate && isLeased(key, viewKeyRecord(value)) && includes(key)) return { key };
     }
     return null;
   }

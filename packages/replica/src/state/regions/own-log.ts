@@ -1,6 +1,9 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Operation } from '@skerry/crdt';
-import { attachmentDots, type Attachment, type Note } from '../history/note.ts';
+import { isFinalized } from '../cluster-version.ts';
+import type { Note } from '../history/note.ts';
+import type { PurgedKey } from '../history/purged-key.ts';
+import { attachmentDots } from '../legacy/attachments.ts';
 import type { StateHeader } from '../header.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { EntryListWriter, type Effect, type RegionEntry } from './region-entry.ts';
@@ -28,6 +31,8 @@ export class OwnLog {
   #settled: RegionEntry['settled'][number][] = [];
   #isEmpty = true;
   #whole: Whole | undefined;
+  #purge: PurgedKey | undefined;
+  #leased: number[] | undefined;
 
   constructor(log: RegionLog, { header, region, partition }: MachineParts) {
     this.#log = log;
@@ -49,8 +54,10 @@ export class OwnLog {
     header.replicaRegions.set(header.origin, this.#region);
   }
 
-  add(key: string, op: Operation): void {
+  /** `isLeased`: other regions delete the value if they evict this one. */
+  add(key: string, op: Operation, isLeased = false): void {
     this.#isEmpty = false;
+    if (isLeased) (this.#leased ??= []).push(op.dot.sequence);
     if (this.#header.regions.size > 0) this.#effects.push({ key, op });
   }
 
@@ -64,22 +71,30 @@ export class OwnLog {
     this.#whole = whole;
   }
 
-  attach(attachment: Attachment): void {
+  purge(purge: PurgedKey): void {
     this.#isEmpty = false;
-    if (this.#header.regions.size > 0) this.#settled.push(...attachmentDots(attachment));
+    this.#purge = purge;
   }
 
   /** `note`: the command's author and message, which its effects take to other regions. */
   endCommand(note: Note | null): void {
-    if (note !== null && this.#effects.length > 0) this.attach({ kind: 'note', ...note });
     const whole = this.#whole;
     if (this.#isEmpty && whole === undefined) return;
-    if (this.#header.regions.size > 0) this.#entries.add({ effects: this.#effects, settled: this.#settled, whole });
+    if (this.#header.regions.size > 0) this.#entries.add(this.#entry(note));
     this.#entryCount++;
-    this.#whole = undefined;
+    this.#whole = this.#purge = this.#leased = undefined;
     this.#isEmpty = true;
     if (this.#effects.length > 0) this.#effects = [];
     if (this.#settled.length > 0) this.#settled = [];
+  }
+
+  #entry(note: Note | null): RegionEntry {
+    const entry = { effects: this.#effects, settled: this.#settled, whole: this.#whole };
+    const isNoted = note !== null && this.#effects.length > 0;
+    if (!isNoted && this.#purge === undefined && this.#leased === undefined) return entry;
+    const fields = { note: isNoted ? note : undefined, purge: this.#purge, leased: this.#leased };
+    if (isFinalized(this.#header.clusterVersion)) return { ...entry, fields };
+    return { ...entry, settled: [...entry.settled, ...attachmentDots(fields)] };
   }
 
   end(): void {

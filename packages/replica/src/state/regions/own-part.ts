@@ -13,6 +13,7 @@ export function ownPartOf(entry: RegionEntry, at: Place, owns: (key: string) => 
   const others = entry.effects.flatMap(({ key, op }) => (owns(key) ? [] : [op.dot]));
   return {
     effects,
+    fields: entry.fields,
     settled: [...entry.settled, ...others],
     whole: isConcerned ? (entry.whole ?? wholeOf(entry, at)) : undefined,
   };

@@ -2,12 +2,33 @@ import { ByteReader, ByteWriter } from '@skerry/base';
 import { decodeDot, decodeOperation, encodeDot, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
 import { readList } from '../fields.ts';
 import { lastWhole, type Whole } from './whole.ts';
+import { noteLayout, type Note } from '../history/note.ts';
+import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
+import { count, list } from '../record.ts';
+import { tagged } from '../tagged.ts';
 
 /** One operation on one key, with its final stamp: what takes effect in every region. */
 export interface Effect {
   readonly key: string;
   readonly op: Operation;
 }
+
+/** The tagged fields of an entry. */
+export interface EntryFields {
+  readonly note?: Note | undefined;
+  readonly purge?: PurgedKey | undefined;
+  /** The effects whose values a lease of the writing region will delete, by the sequence numbers of their dots. */
+  readonly leased?: readonly number[] | undefined;
+}
+
+const entryFields = tagged<EntryFields>({
+  note: [1, noteLayout],
+  purge: [2, purgedKeyLayout],
+  leased: [3, list(count)],
+});
+
+/** Precedes the tagged fields. Version 0.3 reads it as an empty `whole`, and then rejects the entry for the bytes that are left. */
+const fieldsMark = 0;
 
 /** One entry of a region log: what one command came to. Applied as a whole. */
 export interface RegionEntry {
@@ -16,6 +37,8 @@ export interface RegionEntry {
   readonly settled: readonly Dot[];
   /** It is a part of a transaction over several partitions. */
   readonly whole?: Whole | undefined;
+  /** Only a finalized partition writes these, or commits an entry that has them. */
+  readonly fields?: EntryFields | undefined;
 }
 
 export function encodeRegionEntry(entry: RegionEntry): Uint8Array {
@@ -56,6 +79,7 @@ function writerOf(entry: RegionEntry): ByteWriter {
   }
   writer.varint(entry.settled.length);
   for (const dot of entry.settled) encodeDot(writer, dot);
+  if (entry.fields !== undefined) entryFields.write(writer.u8(fieldsMark).u8(fieldsMark), entry.fields);
   lastWhole.write(writer, entry.whole);
   return writer;
 }
@@ -65,9 +89,11 @@ export function decodeRegionEntry(bytes: Uint8Array): RegionEntry {
   const reader = new ByteReader(bytes);
   const effects = readList(reader, (r) => ({ key: r.text(), op: decodeOperation(r) }));
   const settled = readList(reader, decodeDot);
+  if (reader.remaining === 0) return { effects, settled };
+  const fields = reader.skipU8(fieldsMark) ? entryFields.read(reader.skip(1)) : undefined;
   const whole = lastWhole.read(reader);
   reader.end();
-  return whole === undefined ? { effects, settled } : { effects, settled, whole };
+  return { effects, settled, ...(whole && { whole }), ...(fields && { fields }) };
 }
 
 /** Entries of a log that follow each other, as links and storage carry them. */

@@ -1,5 +1,4 @@
-import { nodeId, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
-import type { MemberTraits } from '../cluster/placement.ts';
+import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { bool, count, list, optional, record, region, replica, type Field } from '../record.ts';
 
 /** A voting region. */
@@ -63,17 +62,3 @@ export const voterRecordLayout: Field<VoterRecord> = record<VoterRecord>({
   promised: count,
   accepted: optional(record<VoterProposal>({ ballot: count, voters })),
 });
-
-/*
- * Every cluster of several regions writes the record by itself, so a command of its own would rule out a downgrade. Partition 0 stores it
- * as the zone of a reserved member name instead: 0.2 applies that command to the same state, and reads traits only for real members.
- */
-export const voterRecordSlot: MemberTraits['node'] = nodeId('skerry.voting-regions');
-
-export function voterRecordTraits(stored: VoterRecord): MemberTraits {
-  return { node: voterRecordSlot, zone: JSON.stringify(stored), weight: 0, copies: 0 };
-}
-
-export function voterRecordOf(traits: MemberTraits | null): VoterRecord {
-  return traits === null ? noVoterRecord : (JSON.parse(traits.zone) as VoterRecord);
-}

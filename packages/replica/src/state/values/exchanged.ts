@@ -13,11 +13,11 @@ import {
 } from '@skerry/crdt';
 import type { KeyRecord } from './key-record.ts';
 import type { Machine } from '../machine.ts';
-import { decoded, keyValue } from '../record.ts';
 import type { JoinedValues, MergedValues } from '../regions/region-changes.ts';
 import type { Positions } from '../regions/region-record.ts';
 import { sameParts, sameRegister } from './same.ts';
 import { laterPositions } from './tombstones.ts';
+import { decodeExchanged, keptAttributes, type AttributedValue } from './attributes.ts';
 
 /* Values that come with the state of another region. */
 
@@ -31,9 +31,10 @@ export function join(machine: State, given: JoinedValues): void {
   for (const { key, value: bytes } of given.values) {
     if (!owns(key)) continue;
     const current = values.read(key);
+    const theirs = bytes === null ? null : decodeExchanged(bytes);
     const joined = joinValues(
       { value: current?.value ?? null, seen: seenHere(key), collected: header.collected },
-      { value: bytes === null ? null : decoded(keyValue, bytes), seen: seenThere(key), collected: given.collected },
+      { value: theirs?.value ?? null, seen: seenThere(key), collected: given.collected },
     );
     const register = partOf(current?.value ?? null, 'register');
     const next = partOf(joined.state, 'register');
@@ -57,7 +58,7 @@ export function join(machine: State, given: JoinedValues): void {
         });
       }
     }
-    take(machine, { key, current, joined }, given);
+    take(machine, { key, current, theirs, joined }, given);
   }
 }
 
@@ -69,16 +70,23 @@ export function merge(machine: State, given: MergedValues): void {
     const current = values.read(key);
     const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
     // A region that is restored may have deleted what nobody else hears of: it takes that anew, or they would stay apart.
-    const incoming =
-      header.reseeding === null ? withoutSeen(decoded(keyValue, bytes), known) : decoded(keyValue, bytes);
+    const theirs = decodeExchanged(bytes);
+    const incoming = header.reseeding === null ? withoutSeen(theirs.value, known) : theirs.value;
     const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
-    take(machine, { key, current, joined }, given);
+    take(machine, { key, current, theirs, joined }, given);
   }
+}
+
+interface Taken {
+  readonly key: string;
+  readonly current: KeyRecord | null;
+  readonly theirs: AttributedValue | null;
+  readonly joined: Joined;
 }
 
 function take(
   { header, values }: State,
-  { key, current, joined: { state, discarded } }: { key: string; current: KeyRecord | null; joined: Joined },
+  { key, current, theirs, joined: { state, discarded } }: Taken,
   { region, positions }: { readonly region: RegionId; readonly positions: Positions },
 ): void {
   if (state === null) {
@@ -90,7 +98,11 @@ function take(
   if (current !== null && sameParts(current.value, state)) return;
   const stays = current !== null && sameRegister(current.value, state);
   const lease = stays ? current.lease : values.keptSession(current, state);
-  values.put(key, { value: state, lease, given: null, lockIndex: stays ? current.lockIndex : undefined }, current);
+  const lockIndex = stays ? current.lockIndex : undefined;
+  const attributes = keptAttributes(state, current) ?? keptAttributes(state, theirs);
+  values.history.note = attributes?.note ?? null;
+  values.put(key, { value: state, lease, given: null, lockIndex, attributes }, current);
+  values.history.note = null;
   if (!isTombstone(state)) return values.react(key, state);
   // What was taken away here before is in it, too.
   values.tombstones.addExchanged(key, state, {

@@ -11,6 +11,8 @@ import {
   type Stamp,
   type Value,
 } from '@skerry/crdt';
+import { skipTagged } from '../tagged.ts';
+import { attributesLayout, type Attributes } from './attributes.ts';
 
 /** What the state machine holds for one key: a value of any type, or the tombstone of one. */
 export interface KeyRecord {
@@ -26,6 +28,8 @@ export interface KeyRecord {
   readonly revisions?: KeyRevisions | undefined;
   /** See {@link Holding}. Absent means 0. */
   readonly lockIndex?: number | undefined;
+  /** The record's tagged fields. */
+  readonly attributes?: Attributes | undefined;
 }
 
 /** What a key has in this region only. */
@@ -50,6 +54,7 @@ const hasLease = 1;
 const hasGiven = 2;
 const hasRevisions = 4;
 const hasLockIndex = 8;
+const hasAttributes = 16;
 
 export function encodeKeyRecord(record: KeyRecord): Uint8Array {
   return writeKeyRecord(record, stagedSlab).finish();
@@ -57,18 +62,20 @@ export function encodeKeyRecord(record: KeyRecord): Uint8Array {
 
 export function writeKeyRecord(record: KeyRecord, slab: Slab | null = null): ByteWriter {
   const writer = new ByteWriter(152 + registerBytes(record) + (record.lease?.length ?? 0), slab);
-  const { revisions, lockIndex = 0 } = record;
+  const { revisions, lockIndex = 0, attributes } = record;
   writer.u8(
     (record.lease === null ? 0 : hasLease) |
       (record.given === null ? 0 : hasGiven) |
       (revisions === undefined ? 0 : hasRevisions) |
-      (lockIndex === 0 ? 0 : hasLockIndex),
+      (lockIndex === 0 ? 0 : hasLockIndex) |
+      (attributes === undefined ? 0 : hasAttributes),
   );
   if (record.lease !== null) writer.text(record.lease);
   if (record.given !== null) encodeStamp(writer, record.given);
   if (revisions !== undefined)
     writer.varint(revisions.modRevision).varint(revisions.createRevision).varint(revisions.changeCount);
   if (lockIndex !== 0) writer.varint(lockIndex);
+  if (attributes !== undefined) attributesLayout.write(writer, attributes);
   encodeValue(writer, record.value);
   return writer;
 }
@@ -88,12 +95,13 @@ export function decodeKeyRecord(bytes: Uint8Array): KeyRecord {
 export function viewKeyRecord(bytes: Uint8Array): KeyRecord {
   const reader = new ByteReader(bytes);
   const flags = reader.u8();
-  if (flags > (hasLease | hasGiven | hasRevisions | hasLockIndex)) throw new DecodeError(`flags of a key: ${flags}`);
+  if (flags >= 2 * hasAttributes) throw new DecodeError(`flags of a key: ${flags}`);
   const lease = (flags & hasLease) === 0 ? null : reader.text();
   const given = (flags & hasGiven) === 0 ? null : decodeStamp(reader);
   const revisions = (flags & hasRevisions) === 0 ? undefined : readRevisions(reader);
   const lockIndex = (flags & hasLockIndex) === 0 ? undefined : reader.varint();
-  return { value: decodeValue(reader), lease, given, revisions, lockIndex };
+  const attributes = (flags & hasAttributes) === 0 ? undefined : attributesLayout.read(reader);
+  return { value: decodeValue(reader), lease, given, revisions, lockIndex, attributes };
 }
 
 function readRevisions(reader: ByteReader): KeyRevisions {
@@ -111,9 +119,15 @@ export function bytesToDecode(record: Uint8Array): number {
   if ((flags & hasGiven) !== 0) decodeStamp(reader);
   if ((flags & hasRevisions) !== 0) readRevisions(reader);
   if ((flags & hasLockIndex) !== 0) reader.varint();
+  if ((flags & hasAttributes) !== 0) skipTagged(reader);
   // A value begins with its format, the number of its parts, and the type of the first: see `encodeValue`.
   const [, count, type] = [reader.u8(), reader.u8(), reader.u8()];
   return count === 1 && valueTypes[type] === 'register' ? 0 : record.length;
+}
+
+/** False if the record holds no register that a lease can delete. Other types are slow to decode, so scans ask this first. */
+export function mayBeLeased(record: Uint8Array): boolean {
+  return ((record[0] ?? 0) & (hasLease | hasAttributes)) !== 0 || bytesToDecode(record) === 0;
 }
 
 /** {@link KeyRecord.given} of a value whose latest write is `op`, to which its writer gave the stamp `given`. */

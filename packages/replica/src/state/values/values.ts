@@ -6,6 +6,7 @@ import {
   compareStamps,
   confirmOperation,
   copyWasReplaced,
+  equalDots,
   equalStamps,
   isOrphan,
   isRefused,
@@ -37,7 +38,9 @@ import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
 import { goesByNames, noteUse, safeEvictionFeature } from '../features.ts';
 import { History } from '../history/history.ts';
-import { attachmentIn } from '../history/note.ts';
+import { isFinalized } from '../cluster-version.ts';
+import { attachmentIn } from '../legacy/attachments.ts';
+import { keptAttributes, registerDot, type Attributes } from './attributes.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
 import { keptGiven, renamedFrom, type Holding, type KeyRecord } from './key-record.ts';
@@ -67,6 +70,8 @@ interface Circumstances {
   readonly at?: Place;
   /** The stamp that its writer gave it, if that was another. */
   readonly given?: Stamp;
+  /** See {@link Attributes}. */
+  readonly isLeased?: boolean;
 }
 
 interface ValuesParts extends MachineParts {
@@ -201,8 +206,17 @@ export class Values {
     }
     if (op === null) return { kind: 'applied', stamp: current === null ? stamp : valueStamp(current.value) };
     header.lastDot++;
-    this.own.add(key, op);
-    return { kind: 'applied', stamp: valueStamp(this.#apply(key, op, { current, lease }).value) };
+    const isLeased = request.type === 'register' && this.#endsWithLease(lease, current);
+    this.own.add(key, op, isLeased);
+    return { kind: 'applied', stamp: valueStamp(this.#apply(key, op, { current, lease, isLeased }).value) };
+  }
+
+  /** True if a lease will delete the register that is written. Before the finalization, its timestamp shows that instead. */
+  #endsWithLease(lease: string | Holding | null, current: KeyRecord | null): boolean {
+    const { header, leases } = this.#parts;
+    const kept = lease === null && current !== null ? this.keptSession(current, current.value) : null;
+    const name = lease === null ? kept : typeof lease === 'string' ? lease : lease.lease;
+    return name !== null && isFinalized(header.clusterVersion) && !leases.releases(name);
   }
 
   /** A promotion: the final stamp, the merge, and what the receipt says of it. Its dot is new. */
@@ -317,11 +331,11 @@ export class Values {
   ): readonly { dot: Operation['dot']; key: string }[] {
     const { header } = this.#parts;
     const isByNames = goesByNames(header);
-    const attachment = attachmentIn(entry.settled);
+    const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
+    const leasedDots = leased === undefined ? null : new Set(leased);
     this.history.endRevision();
-    if (attachment?.kind === 'note') this.history.note = attachment;
-    else if (attachment !== null && this.#parts.owns(attachment.key))
-      this.history.purge(attachment.key, attachment.below);
+    this.history.note = note;
+    if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
     for (const { key, op } of entry.effects) {
       if (op.stamp.wallMs > this.#reading.clampMs) this.#stampsAhead++;
       if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
@@ -344,7 +358,8 @@ export class Values {
         header.takenAway.note(key, op.body, header.context);
         this.losers.write(op, { key, reason: 'superseded', winnerStamp: header.collected });
       } else {
-        const { value } = this.#apply(key, left, { current, at, region });
+        const isLeased = leasedDots?.has(op.dot.sequence) === true;
+        const { value } = this.#apply(key, left, { current, at, region, isLeased });
         if (region !== this.#parts.region) this.react(key, value);
       }
     }
@@ -397,7 +412,7 @@ export class Values {
   #apply(
     key: string,
     op: Operation,
-    { current, lease = null, at, region = this.#parts.region, given = op.stamp }: Circumstances,
+    { current, lease = null, at, region = this.#parts.region, given = op.stamp, isLeased = false }: Circumstances,
   ): { value: Value; changed: boolean; discarded: readonly Discarded[] } {
     const { header } = this.#parts;
     header.takenAway.note(key, op.body, header.context);
@@ -420,12 +435,22 @@ export class Values {
         lease: exact !== null ? exact.lease : typeof lease === 'string' ? lease : this.keptSession(current, value),
         lockIndex: exact?.lockIndex,
         given: isNewest ? renamedFrom(op, given) : keptGiven(value, current),
+        attributes: keptAttributes(value, current) ?? this.#attributesOf(op, value, isLeased),
       },
       current,
       region,
     );
     if (isTombstone(value)) this.#addTombstone(key, value, at ?? this.own.place());
     return { value, changed: true, discarded: merged.discarded };
+  }
+
+  /** The attributes of the operation that is being applied, if `value` holds its register. */
+  #attributesOf(op: Operation, value: Value, isLeased: boolean): Attributes | undefined {
+    const { note } = this.history;
+    if ((note === null && !isLeased) || !isFinalized(this.#parts.header.clusterVersion)) return undefined;
+    const dot = registerDot(value);
+    if (dot === null || !equalDots(dot, op.dot)) return undefined;
+    return { note: note ?? undefined, isLeased: isLeased || undefined };
   }
 
   #addTombstone(key: string, value: Value, at: Place): void {
@@ -443,9 +468,9 @@ export class Values {
     noteUse(record.value, header);
     if (key.charCodeAt(0) === 0) this.reservedWrites++;
     this.digests.replace(key, previous?.value ?? null, record.value);
-    const { value, lease, given, lockIndex } = record;
+    const { value, lease, given, lockIndex, attributes } = record;
     const revisions = this.history.put(key, value, previous, region);
-    this.records.put(key, { value, lease, given, revisions, lockIndex });
+    this.records.put(key, { value, lease, given, revisions, lockIndex, attributes });
     this.#changes.push(changeTo(key, record.value, previous?.value ?? null));
   }
 

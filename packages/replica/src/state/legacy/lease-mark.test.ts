@@ -1,6 +1,6 @@
 import { replicaId, type ReplicaId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { leasedBy, leaseMark } from './lease-mark.ts';
+import { markedBy, leaseMark } from './lease-mark.ts';
 
 function written(origin: ReplicaId, replica: ReplicaId) {
   const [stamp, dot] = [
@@ -15,7 +15,7 @@ it('a value counts as leased exactly if its timestamp has the mark of its log, o
     const origin = replicaId(i * 0x1f_1234_5679);
     const marked = [leaseMark(origin, { key: null }), leaseMark(origin, { key: 'a' })];
     const unmarked = [origin, replicaId(7), leaseMark(origin, { key: 'b' }), leaseMark(replicaId(7), { key: null })];
-    const found = [...marked, ...unmarked].map((replica) => leasedBy('a', written(origin, replica)));
+    const found = [...marked, ...unmarked].map((replica) => markedBy('a', written(origin, replica)));
     expect(found).toEqual([origin, origin, null, null, null, null]);
   }
 });

@@ -2,26 +2,21 @@ import { hashText, replicaId, type ReplicaId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 
 /*
- * r1 sets a key that hangs on a lease. The lease is r1's alone: r2 gets the value as any other. When r1 burns down, r2 has to know
- * which keys were to end with it, and 0.1, which has no such marks, had to keep and pass on what tells them apart. So the
- * value's stamp tells it: the replica in a stamp only breaks ties, and instead of the leader's it is a number made from the name of
- * the log that the value was written in. No node has that number, and nobody can take a value of another log for this one's.
+ * Until the cluster is finalized, a value shows as in 0.3 that it was written with a lease: the replica in its timestamp, which only
+ * breaks ties, is a hash of the region log's ID instead of the leader's ID.
  */
 
-/**
- * What a command sets on leases: all that it may set; of a transaction that also sets others, one key that it sets on a lease
- * alone; null: nothing.
- */
+/** The keys of a command that get the mark: all that it sets, or one leased key of a transaction that also sets others. Null: none. */
 export type Leased = { readonly key: string | null } | null;
 
-/** The replica in the stamps of what a batch sets, of which all is `leased` alike, in the log `origin`. */
+/** The replica in the timestamps of a batch whose commands have the same `Leased`. */
 export function leaseMark(origin: ReplicaId, { key }: NonNullable<Leased>): ReplicaId {
   const seed = key === null ? `${origin}` : `${origin}/${key}`;
   return replicaId((hashText(`lease ${seed}`) & 0xffff) * 0x1_0000_0000 + hashText(`on ${seed}`));
 }
 
-/** The log in whose region the key hangs, or hung, on a lease; null: on none, or it is not known. */
-export function leasedBy(key: string, { parts }: Value): ReplicaId | null {
+/** The log whose mark the value has; null: it has none. */
+export function markedBy(key: string, { parts }: Value): ReplicaId | null {
   const [part] = parts;
   if (part?.type !== 'register' || part.value === null || parts.length > 1) return null;
   const { replica: origin } = part.dot;

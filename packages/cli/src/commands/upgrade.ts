@@ -1,0 +1,175 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { regionId } from '@skerry/base';
+import type { RegionUpgrade, UpgradeStatus } from '@skerry/protocol';
+import { Command } from 'commander';
+import { AdminRefusal, locate, requestAdmin, type Asking } from '../admin.ts';
+import { onSession, withConnection, type CliContext, type Session } from '../command.ts';
+import { CliError, exitCode } from '../exit-code.ts';
+import { formatJson, formatTable, visible } from '../output.ts';
+import type { ConnectionFlags } from '../settings.ts';
+
+/** How long `finalize` waits to report that the other regions have followed. They follow by themselves after that too. */
+const spreadMsMax = 10_000;
+const pollEveryMs = 100;
+
+/** The part of a node's `/status` that these commands read. Releases before 0.4 have no `upgrade`. */
+interface NodeVersions {
+  readonly version: string;
+  readonly upgrade?: UpgradeStatus | null;
+}
+
+interface Survey {
+  readonly status: UpgradeStatus;
+  /** The node that reported the status; null if no node of the region has the upgrade API. */
+  readonly source: { readonly node: string; readonly url: string } | null;
+}
+
+export function upgradeCommand(context: CliContext): Command {
+  const upgrade = new Command('upgrade').addHelpText(
+    'after',
+    `
+An upgraded cluster writes the formats of the previous release, so any node can be downgraded, until you finalize the
+upgrade. Finalizing enables the features of the new release, and cannot be undone. A new cluster needs no command.
+
+Examples:
+  skerry upgrade status
+  skerry upgrade finalize`,
+  );
+  for (const make of [statusCommand, finalizeCommand]) upgrade.addCommand(make(context));
+  return upgrade;
+}
+
+function statusCommand(context: CliContext): Command {
+  const command = withConnection(new Command('status')).description(
+    'show the cluster version, and the release of every node and region',
+  );
+  return onSession<ConnectionFlags>(context, command, async (session) => {
+    const { status, source } = await survey(session, askingOf(context, session));
+    if (session.output === 'json') session.terminal.out(formatJson(status));
+    else session.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}`);
+    if (source === null)
+      session.terminal.err('The other regions are not listed, because no node of this region runs 0.4 or later.\n');
+    return exitCode.valid;
+  });
+}
+
+function finalizeCommand(context: CliContext): Command {
+  const command = withConnection(new Command('finalize')).description(
+    'raise the cluster version in all regions, once all nodes run the new release; this cannot be undone',
+  );
+  return onSession<ConnectionFlags>(context, command, async (session) => {
+    const asking = askingOf(context, session);
+    const { status: before, source } = await survey(session, asking);
+    const upgradeFirst = refusal(`upgrade the nodes first: ${before.obstacles.join(', ')}`);
+    if (source === null) throw upgradeFirst;
+    const call = async (body?: object): Promise<UpgradeStatus> =>
+      (await requestAdmin({ ...source, ...(body && { body }) }, asking)).json() as Promise<UpgradeStatus>;
+    let status = await call({ finalize: true }).catch((error: unknown) => {
+      if (!(error instanceof AdminRefusal)) throw error;
+      // The endpoint relays the request, which a node of 0.3 cannot do.
+      if (error.status === 404 && before.obstacles.length > 0) throw upgradeFirst;
+      throw error.problem.code === 'UPGRADE_FIRST' ? refusal(error.problem.detail ?? '') : error;
+    });
+    for (let waitedMs = 0; behindIn(status).length > 0 && waitedMs < spreadMsMax; waitedMs += pollEveryMs) {
+      await delay(pollEveryMs, undefined, { signal: asking.signal });
+      status = await call().catch(() => status);
+    }
+    const { terminal, output } = session;
+    terminal.out(output === 'json' ? formatJson(status) : summaryOf(status));
+    return exitCode.valid;
+  });
+}
+
+function askingOf({ credentials }: CliContext, { db, terminal }: Session): Asking {
+  return { db, signal: terminal.interrupted, credentials };
+}
+
+function refusal(reason: string): CliError {
+  return new CliError(`UPGRADE_FIRST: nothing was finalized: ${reason}`, exitCode.refused);
+}
+
+/** Asks every node of the connected region, because only the upgraded ones know the other regions' releases. */
+async function survey({ db }: Session, asking: Asking): Promise<Survey> {
+  const members = await db.members();
+  const region = db.region();
+  if (region === null || members.length === 0)
+    throw new CliError('the node does not know the members of its region yet. Try again shortly');
+  const replies = await Promise.all(
+    members.map(async (member) => {
+      const located = await locate({ ...member, region }, asking);
+      return 'problem' in located
+        ? { node: member.node, release: null, problem: located.problem }
+        : { node: member.node, url: `${located.url}/admin/upgrade`, ...versionsIn(located.status as NodeVersions) };
+    }),
+  );
+  for (const reply of replies)
+    if ('upgrade' in reply && reply.upgrade !== null) return { status: reply.upgrade, source: reply };
+  const [release] = replies.flatMap((reply) => reply.release ?? []).toSorted();
+  if (release === undefined) {
+    const problems = replies.map((reply) => `${reply.node}: ${'problem' in reply ? reply.problem : ''}`);
+    throw new CliError(`no node of ${region} responds: ${problems.join('; ')}`);
+  }
+  const nodes = replies.map((reply) => ({ node: reply.node, release: reply.release }));
+  const own: RegionUpgrade = {
+    region: regionId(region),
+    state: 'self',
+    clusterVersion: release,
+    nodes,
+    rejection: null,
+  };
+  const obstacles = nodes.map(
+    (one) => `node ${one.node} of ${region} ${one.release === null ? 'is unreachable' : `runs ${one.release}`}`,
+  );
+  return { status: { release, clusterVersion: release, state: 'waiting', obstacles, regions: [own] }, source: null };
+}
+
+function versionsIn({ version, upgrade = null }: NodeVersions): { release: string; upgrade: UpgradeStatus | null } {
+  return { release: version.split('.').slice(0, 2).join('.'), upgrade };
+}
+
+function nodeTable({ regions }: UpgradeStatus): string {
+  const rows = regions.flatMap((region) =>
+    (region.nodes.length === 0 ? [null] : region.nodes).map((member) => ({ region, member })),
+  );
+  return formatTable(rows, [
+    { heading: 'REGION', cell: ({ region }) => region.region },
+    { heading: 'STATE', cell: ({ region }) => region.state },
+    { heading: 'CLUSTER VERSION', cell: ({ region }) => region.clusterVersion ?? 'unknown' },
+    { heading: 'NODE', cell: ({ member }) => member?.node ?? null },
+    { heading: 'RELEASE', cell: ({ member }) => member?.release ?? 'unknown' },
+  ]);
+}
+
+/** The regions that are not known to have this region's cluster version. */
+function behindIn({ regions, clusterVersion }: UpgradeStatus): string[] {
+  return regions.flatMap((one) => (one.state === 'evicted' || one.clusterVersion === clusterVersion ? [] : one.region));
+}
+
+function summaryOf(status: UpgradeStatus): string {
+  const lines = status.regions.flatMap(({ region, rejection }) =>
+    rejection === null ? [] : `Replication with ${region} is stopped: ${rejection}.`,
+  );
+  return [...stateLines(status), ...lines].map((line) => `${visible(line)}\n`).join('');
+}
+
+function stateLines(status: UpgradeStatus): string[] {
+  const { state, clusterVersion, obstacles } = status;
+  const version = `The cluster version is ${clusterVersion}`;
+  const listed = obstacles.map((obstacle) => `  ${obstacle}`);
+  switch (state) {
+    case 'finalized': {
+      const behind = behindIn(status);
+      const rest = `Not confirmed by ${behind.join(', ')}. A region follows by itself when it is reachable and upgraded.`;
+      return [`${version}: the upgrade is finalized.`, ...(behind.length === 0 ? [] : [rest])];
+    }
+    case 'starting':
+      return [
+        `${version}. This region is new, and finalizes by itself once it has reached all other regions.`,
+        ...listed,
+      ];
+    case 'waiting':
+      return obstacles.length === 0
+        ? [`${version}, and all nodes run ${status.release}. To complete the upgrade, run: skerry upgrade finalize`]
+        : [`${version}. The upgrade cannot be finalized yet:`, ...listed];
+  }
+}

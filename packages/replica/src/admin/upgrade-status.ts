@@ -1,0 +1,76 @@
+import type { RegionId } from '@skerry/base';
+import type { RegionUpgrade, UpgradeStatus } from '@skerry/api';
+import type { PartitionCore } from '../group/core.ts';
+import { currentRelease, isFinalized, previousRelease, releaseText } from '../state/cluster-version.ts';
+import type { MemberRelease } from '../turn/announcement.ts';
+import { rosterMsMax } from '../turn/region-versions.ts';
+
+/** The versions of all regions and nodes, as the node of `first`, its partition 0, knows them. */
+export function upgradeStatus(first: PartitionCore): UpgradeStatus {
+  const { turn, regionState } = first;
+  const { clusterVersion } = regionState.header;
+  const sinceMs = turn.now.monoMs - rosterMsMax;
+  const own: RegionUpgrade = {
+    region: turn.options.region,
+    state: 'self',
+    clusterVersion: releaseText(clusterVersion.release),
+    nodes: regionState.memberReleases().map(shown),
+    rejection: null,
+  };
+  const isFinal = isFinalized(clusterVersion);
+  return {
+    release: releaseText(currentRelease),
+    clusterVersion: releaseText(clusterVersion.release),
+    state: isFinal ? 'finalized' : turn.versions.lineage === 'upgraded' ? 'waiting' : 'starting',
+    obstacles: isFinal ? [] : obstaclesOf(first, sinceMs),
+    regions: [own, ...regionState.otherRegions({ withEvicted: true }).map((one) => statusOf(first, one, sinceMs))],
+  };
+}
+
+function statusOf({ turn, regionState }: PartitionCore, region: RegionId, sinceMs: number): RegionUpgrade {
+  const record = regionState.regions.get(region);
+  const heard = turn.regionVersions.of(region);
+  const roster = heard?.roster ?? null;
+  const isUp = heard !== null && heard.atMs >= sinceMs;
+  const members =
+    roster !== null && roster.atMs >= sinceMs
+      ? roster.members
+      : (roster?.members ?? record?.nodes ?? []).map(({ node }) => ({ node, release: null }));
+  return {
+    region,
+    state: record?.evicted === true ? 'evicted' : isUp ? 'up' : 'down',
+    clusterVersion: isUp ? releaseText(heard.clusterVersion.release) : null,
+    nodes: members.map(shown),
+    rejection: turn.regionVersions.rejectionOf(region),
+  };
+}
+
+function shown({ node, release }: MemberRelease): RegionUpgrade['nodes'][number] {
+  return { node, release: release === null ? null : releaseText(release) };
+}
+
+/** The nodes and regions that are old or unreachable, by the announcements that have arrived since `sinceMs`. */
+export function obstaclesOf({ turn, regionState }: PartitionCore, sinceMs: number): string[] {
+  const own = turn.options.region;
+  const obstacles = obstaclesIn(own, regionState.memberReleases());
+  // The set grows during the loop: a region counts as long as any other region has not evicted it.
+  const regions = new Set([own, ...regionState.otherRegions({ withEvicted: false })]);
+  for (const region of regions) {
+    if (region === own) continue;
+    const heard = turn.regionVersions.of(region);
+    if (heard?.roster != null && heard.roster.atMs >= sinceMs) {
+      obstacles.push(...obstaclesIn(region, heard.roster.members));
+      for (const named of heard.roster.regions) regions.add(named);
+    } else if (heard?.readsAnnouncements === false && heard.atMs >= sinceMs)
+      obstacles.push(`a node of ${region} runs ${releaseText(previousRelease)}`);
+    else obstacles.push(`region ${region} is unreachable`);
+  }
+  return obstacles;
+}
+
+function obstaclesIn(region: RegionId, members: readonly MemberRelease[]): string[] {
+  return members.flatMap(({ node, release }) => {
+    if (release === null) return `node ${node} of ${region} is unreachable`;
+    return release < currentRelease ? `node ${node} of ${region} runs ${releaseText(release)}` : [];
+  });
+}

@@ -1,0 +1,84 @@
+import type { RegionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { currentRelease, isFinalized } from '../state/cluster-version.ts';
+import { goesByNames } from '../state/features.ts';
+import { featuresPull, readsAnnouncements } from '../state/legacy/features-log.ts';
+import type { Announcement } from '../turn/announcement.ts';
+import type { LinkMessage } from './link-message.ts';
+
+const announceEveryMs = 1_000;
+/** A change is announced at once, but not more often than this. */
+const lookEveryMs = 20;
+
+export type AnnouncementMessage = Extract<LinkMessage, { kind: 'announcement' | 'pull' }>;
+
+/** A partition's leader announces its region's versions to the other regions, and passes theirs on to all nodes of its own. */
+export class Announcements {
+  readonly #partition: PartitionCore;
+  readonly #send: (to: RegionId, message: LinkMessage) => void;
+  /** Regions that have announced that they use causal-context merge. */
+  readonly #byNames: Set<RegionId> = new Set();
+  /** By region: the state of what this leader last announced there, and when. */
+  readonly #sent: Map<RegionId, { readonly state: string; readonly atMs: number }> = new Map();
+
+  constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
+    this.#partition = partition;
+    this.#send = send;
+  }
+
+  goesByNames(region: RegionId): boolean {
+    return this.#byNames.has(region);
+  }
+
+  heard(from: RegionId, message: AnnouncementMessage): void {
+    const { regionVersions, now } = this.#partition.turn;
+    if (message.kind === 'announcement') regionVersions.announced(from, message.fields, now.monoMs);
+    else regionVersions.announcedFeatures(from, { isCurrent: readsAnnouncements(message.from), atMs: now.monoMs });
+    if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again) this.#byNames.add(from);
+  }
+
+  /** Runs on the leader. */
+  tick(): void {
+    const { turn, state } = this.#partition;
+    for (const region of state.header.regions.keys()) {
+      const sent = this.#sent.get(region);
+      const sinceMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
+      if (sinceMs >= announceEveryMs || (sinceMs >= lookEveryMs && sent?.state !== this.#stateFor(region)))
+        this.announce(region);
+    }
+  }
+
+  /** The other region holds back this region's traffic until the first announcement, so one precedes the first heartbeat. */
+  announce(region: RegionId): void {
+    const { turn, state, regionState } = this.#partition;
+    this.#sent.set(region, { state: this.#stateFor(region), atMs: turn.now.monoMs });
+    const other = turn.regionVersions.of(region);
+    const isFinal = isFinalized(regionState.header.clusterVersion);
+    const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= currentRelease) === true;
+    if (isFinal || other?.readsAnnouncements === true)
+      this.#send(region, { kind: 'announcement', fields: this.#own() });
+    if (!isFinal && !isCurrent) this.#send(region, featuresPull(goesByNames(state.header)));
+  }
+
+  #own(): Announcement {
+    const { id, turn, state, regionState } = this.#partition;
+    const { clusterVersion, config } = regionState.header;
+    const lineage = turn.versions.lineageOfRegion(config.voters);
+    const common = { clusterVersion, lineage, hasCausalMerge: goesByNames(state.header) || undefined };
+    if (id !== 0) return common;
+    return {
+      ...common,
+      members: regionState.memberReleases(),
+      regions: regionState.otherRegions({ withEvicted: false }),
+    };
+  }
+
+  /** Changes when the other region should not have to wait for the next regular announcement. */
+  #stateFor(region: RegionId): string {
+    const { turn, regionState } = this.#partition;
+    const { clusterVersion, config } = regionState.header;
+    const other = turn.regionVersions.of(region);
+    const lineage = turn.versions.lineageOfRegion(config.voters);
+    return `${clusterVersion.release} ${clusterVersion.isOrdered} ${lineage} ${other?.readsAnnouncements}`;
+  }
+}

@@ -1,0 +1,183 @@
+import { partitionId, regionId, type NodeId } from '@skerry/base';
+import { describe, expect, it } from 'vitest';
+import { features } from '../../state/features.ts';
+import { featuresLog } from '../../state/legacy/features-log.ts';
+import { encodeLinkFrame } from '../../regions/link-message.ts';
+import { evict } from '../../testing/evictions.ts';
+import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { get, set, valueOf, World } from '../../testing/world.ts';
+import { handshakeWords } from '../../turn/announcement.ts';
+
+const finalize = { kind: 'finalizeUpgrade' } as const;
+const all = ['r1', 'r2', 'r3'];
+
+function started(options: RegionsOptions = {}): RegionsWorld {
+  const world = new RegionsWorld({ nodes: [1, 3, 1], partitionCount: 2, ...options });
+  world.awaitLeaders();
+  world.run(1_500);
+  return world;
+}
+
+/** The distinct cluster versions of all running replicas in the regions. */
+function versionsIn(world: RegionsWorld, regions: readonly string[] = world.regions): number[] {
+  const releases = regions.flatMap((name) => {
+    const region = world.world(name);
+    const replicas = region.names.flatMap((node) => (region.isUp(node) ? region.replica(node).partitionsForTests : []));
+    return replicas.map(({ state }) => state.header.clusterVersion.release);
+  });
+  return [...new Set(releases)].toSorted((a, b) => a - b);
+}
+
+const statusOf = (world: RegionsWorld, region: string) => world.world(region).replica('n1').upgradeStatus();
+const untilFinalized = (world: RegionsWorld): void => world.until(() => versionsIn(world).join() === '4');
+
+function rebuild(world: RegionsWorld, region: string): void {
+  world.stopRegion(region);
+  for (const name of world.world(region).names) world.world(region).wipe(name);
+  world.startRegion(region);
+}
+
+describe('a new cluster', () => {
+  it('of one node finalizes by itself', () => {
+    const world = new World({ nodeCount: 1 });
+    world.awaitLeader();
+    world.run(100);
+    expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.4' });
+  });
+
+  it('of several regions finalizes by itself, once all of them have started', () => {
+    const world = new RegionsWorld({ nodes: [1, 3, 1] });
+    world.stopRegion('r3');
+    world.run(3_000);
+    expect(statusOf(world, 'r1')).toMatchObject({ state: 'starting', obstacles: ['region r3 is unreachable'] });
+    world.startRegion('r3');
+    untilFinalized(world);
+  });
+
+  it('does not replicate with an older cluster, and names the setting, until an operator finalizes that', () => {
+    const world = started({ nodes: [1, 1], joined: 0, upgraded: ['r1'] });
+    world.ask('r2', set('k', 'v'), { author: 'ann' });
+    world.ask('r1', { kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2'] });
+    world.ask('r2', { kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1'] });
+    world.run(5_000);
+    expect([versionsIn(world, ['r1']), valueOf(world.ask('r1', get('k')))]).toEqual([[3], null]);
+    for (const region of world.regions)
+      expect(statusOf(world, region).regions[1]?.rejection).toMatch(/clusterVersion=0\.3/);
+    expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
+    world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
+  });
+});
+
+describe('an upgraded cluster', () => {
+  it.each([false, true])(
+    'waits for one command, which reaches all partitions of all regions (NATS: %s)',
+    (linkHasLog) => {
+      const world = started({ upgraded: all, linkHasLog });
+      world.run(3_000);
+      expect(versionsIn(world)).toEqual([3]);
+      expect(statusOf(world, 'r1')).toMatchObject({
+        state: 'waiting',
+        obstacles: [],
+        regions: [{ state: 'self' }, { state: 'up', nodes: [1, 2, 3].map(() => ({ release: '0.4' })) }, {}],
+      });
+      expect(world.ask('r2', finalize, { node: 'n2' })).toEqual({ kind: 'done' });
+      untilFinalized(world);
+      expect(world.ask('r3', finalize)).toEqual({ kind: 'done' });
+    },
+  );
+
+  it.each<[string, (world: RegionsWorld) => void]>([
+    ['node n3 of r2 is unreachable', (world) => world.world('r2').crash('n3')],
+    ['region r3 is unreachable', (world) => world.stopRegion('r3')],
+  ])('is not finalized if, a moment before the command, %s', (obstacle, breakIt) => {
+    const world = started({ upgraded: all });
+    breakIt(world);
+    world.run(10);
+    expect(world.ask('r1', finalize)).toMatchObject({
+      code: 'UPGRADE_FIRST',
+      detail: expect.stringContaining(obstacle),
+    });
+    world.run(2_000);
+    expect(versionsIn(world)).toEqual([3]);
+  });
+
+  it('is not finalized while a node runs 0.3', () => {
+    const world = started({ upgraded: all, featuresOf: (_, node) => (node === 'n3' ? features : handshakeWords) });
+    world.world('r2').pause('n3');
+    world.until(() => ![null, 'n3'].includes(world.world('r2').leader()));
+    world.world('r2').resume('n3');
+    const detail = expect.stringContaining('node n3 of r2 runs 0.3');
+    expect(world.ask('r1', finalize)).toMatchObject({ code: 'UPGRADE_FIRST', detail });
+  });
+
+  it('is finalized without an evicted region, which follows when it returns', () => {
+    const world = started({ upgraded: all });
+    world.stopRegion('r3');
+    evict(world, 'r1', 'r3');
+    world.run(2_000);
+    expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
+    world.ask('r1', set('k', 'v'), { author: 'ann' });
+    world.startRegion('r3');
+    untilFinalized(world);
+    world.until(() => world.isConverged());
+  });
+
+  it('keeps its version when a region is rebuilt, before and after the command', () => {
+    const world = started({ nodes: [1, 1], upgraded: ['r1'] });
+    rebuild(world, 'r2');
+    world.run(5_000);
+    expect([versionsIn(world), statusOf(world, 'r2').state]).toEqual([[3], 'waiting']);
+    world.ask('r1', finalize);
+    untilFinalized(world);
+    world.ask('r1', set('k', 'v'), { author: 'ann' });
+    rebuild(world, 'r2');
+    untilFinalized(world);
+    world.until(() => world.isConverged());
+  });
+});
+
+describe('a finalized cluster', () => {
+  it('sends nothing to a node that was downgraded, until it is upgraded again', () => {
+    let old: NodeId | null = null;
+    const world = new World({
+      keepsPreviousVersion: true,
+      featuresOf: (node) => (node === old ? features : handshakeWords),
+    });
+    const leader = world.awaitLeader();
+    world.run(500);
+    const follower = world.names.find((name) => name !== leader) as NodeId;
+    world.settle(world.call(leader, finalize));
+    const restart = (): void => {
+      world.crash(follower);
+      world.start(follower);
+      world.settle(world.call(leader, set('k', 'v')));
+      world.run(1_000);
+    };
+    old = follower;
+    restart();
+    expect(valueOf(world.settle(world.call(follower, get('k', false))))).toBeNull();
+    old = null;
+    restart();
+    expect(valueOf(world.settle(world.call(follower, get('k', false))))).toBe('v');
+  });
+
+  it('rejects a region that announces itself as 0.3 does, and says to upgrade it', () => {
+    const world = started({ nodes: [1, 1], partitionCount: 1, upgraded: all });
+    world.ask('r1', finalize);
+    world.passes = (from, _, { kind }) => from !== 'r2' || kind !== 'announcement';
+    const frame = encodeLinkFrame(partitionId(0), {
+      kind: 'pull',
+      origin: featuresLog,
+      from: features.length,
+      again: true,
+    });
+    world.run(100);
+    world.world('r1').linkEvent('n1', (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
+    world.ask('r1', set('k', 'v'));
+    world.run(3_000);
+    expect(statusOf(world, 'r1').regions[1]?.rejection).toMatch(/upgrade all of its nodes to 0\.4/);
+    expect(valueOf(world.ask('r2', get('k')))).toBeNull();
+    world.passes = () => true;
+    world.until(() => valueOf(world.ask('r2', get('k'))) === 'v');
+  });
+});

@@ -1,0 +1,43 @@
+import { ByteReader } from '@skerry/base';
+import { encoded, type Field } from './record.ts';
+
+/** The tag and the layout of each field. Never reuse a tag. */
+export type Tags<T> = { readonly [Name in keyof T]-?: readonly [tag: number, field: Field<NonNullable<T[Name]>>] };
+
+/**
+ * Optional fields that a reader skips if it does not know them: their number, and then the tag, length and bytes of each. A field that is
+ * undefined is not written. A reader also ignores bytes at the end of a field, so a later release can append to one.
+ */
+export function tagged<T extends object>(tags: Tags<T>): Field<Partial<T>> {
+  const all = Object.entries<readonly [number, unknown]>(tags).map(([name, [tag, field]]) => {
+    return { name: name as keyof T, tag, field: field as Field<unknown> };
+  });
+  const byTag = new Map(all.map((one) => [one.tag, one] as const));
+  return {
+    write(w, value) {
+      const present = all.filter(({ name }) => value[name] !== undefined);
+      w.varint(present.length);
+      for (const { name, tag, field } of present) w.varint(tag).bytes(encoded(field, value[name]));
+    },
+    read(r) {
+      const value: Partial<Record<keyof T, unknown>> = {};
+      for (let left = r.count(); left > 0; left--) {
+        const known = byTag.get(r.varint());
+        const bytes = r.bytes();
+        if (known !== undefined) value[known.name] = known.field.read(new ByteReader(bytes));
+      }
+      return value as Partial<T>;
+    },
+  };
+}
+
+/** A field whose presence is its value. */
+export const flag: Field<true> = { write: () => {}, read: () => true };
+
+/** Moves past tagged fields without decoding them. */
+export function skipTagged(reader: ByteReader): void {
+  for (let left = reader.count(); left > 0; left--) {
+    reader.varint();
+    reader.skip(reader.varint());
+  }
+}

@@ -1,0 +1,50 @@
+import { ByteReader, ByteWriter } from '@skerry/base';
+import { decodeValue, encodeValue, equalDots, partOf, type Dot, type Value } from '@skerry/crdt';
+import { noteLayout, type Note } from '../history/note.ts';
+import type { Field } from '../record.ts';
+import { flag, tagged } from '../tagged.ts';
+
+/**
+ * What a finalized partition keeps about the write that a register holds. Attributes replicate with the value, in region logs and
+ * anti-entropy, but are not part of its digest.
+ */
+export interface Attributes {
+  readonly note?: Note | undefined;
+  /** A lease of the region that wrote the value will delete it. */
+  readonly isLeased?: true | undefined;
+}
+
+export const attributesLayout: Field<Attributes> = tagged<Attributes>({ note: [1, noteLayout], isLeased: [2, flag] });
+
+export interface AttributedValue {
+  readonly value: Value;
+  readonly attributes?: Attributes | undefined;
+}
+
+/** The write that the value's register holds; null for a tombstone and for other types. */
+export function registerDot(value: Value): Dot | null {
+  const register = partOf(value, 'register');
+  return register === null || register.value === null ? null : register.dot;
+}
+
+/** The attributes of `source`, if `merged` holds the same write. */
+export function keptAttributes(merged: Value, source: AttributedValue | null): Attributes | undefined {
+  if (source?.attributes === undefined) return undefined;
+  const [kept, given] = [registerDot(merged), registerDot(source.value)];
+  return kept !== null && given !== null && equalDots(kept, given) ? source.attributes : undefined;
+}
+
+/** A value as anti-entropy carries it. */
+export function encodeExchanged({ value, attributes }: AttributedValue): Uint8Array {
+  const writer = new ByteWriter(256);
+  encodeValue(writer, value);
+  if (attributes !== undefined) attributesLayout.write(writer, attributes);
+  return writer.finish();
+}
+
+/** The contents are copies. */
+export function decodeExchanged(bytes: Uint8Array): AttributedValue {
+  const reader = new ByteReader(bytes.slice());
+  const value = decodeValue(reader);
+  return reader.remaining === 0 ? { value } : { value, attributes: attributesLayout.read(reader) };
+}
