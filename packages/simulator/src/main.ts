@@ -55,11 +55,12 @@ interface Settings {
   readonly voters: boolean;
   readonly history: boolean;
   readonly 'front-ends': boolean;
+  readonly upgrade: boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -76,6 +77,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --voters    real clients wait for a majority of regions and take global locks, while regions are cut off, evicted, rebuilt, restored and added
   --history   three small regions record history, which is trimmed and purged; other modes keep their own shapes
   --front-ends clients use program, range and changes as the etcd and Consul APIs do, while operators move lock regions
+  --upgrade   every world starts as an upgraded cluster that an operator finalizes at a random moment; combines with any mode
   --shrink    make the broken world of a seed smaller, for so long at most, and write regressions/seed-N.json
   --replay F  run the world of such a file
   -o json     one object instead of lines`;
@@ -242,6 +244,7 @@ function parse(argv: readonly string[]): Settings | null {
     voters: false,
     history: false,
     'front-ends': false,
+    upgrade: false,
     shrink: false,
     replay: null,
   };

@@ -8,6 +8,7 @@ import type { Plan } from './plan.ts';
 import { withReturns } from './returns/plan.ts';
 import { withSplits } from './splits.ts';
 import { withVoters } from './voters/plan.ts';
+import { drawFinalization } from './plan-upgrade.ts';
 
 /** Each mode is a flag of `npm run sim`, whose help describes it. */
 export const modeNames = [
@@ -21,12 +22,18 @@ export const modeNames = [
   'voters',
   'history',
   'front-ends',
+  'upgrade',
 ] as const;
 
 export type Modes = { readonly [name in (typeof modeNames)[number]]?: boolean };
 
 /** Returns the function that applies the selected modes to the plan that a seed draws. */
-export function adjustOf({
+export function adjustOf(modes: Modes): (plan: Plan) => Plan {
+  const shape = shapeOf(modes);
+  return modes.upgrade ? (drawn) => ({ ...shape(drawn), ...drawFinalization(drawn.seed, true) }) : shape;
+}
+
+function shapeOf({
   evictions,
   returns,
   users,

@@ -1,5 +1,5 @@
 import { assertPresent, randomChance, type NodeId, type SeededRandom } from '@skerry/base';
-import { decodePeerFrame, encodePeerFrame, features, namesFeature, type PeerMessage } from '@skerry/replica';
+import { decodePeerFrame, encodePeerFrame, handshakeWords, namesFeature, type PeerMessage } from '@skerry/replica';
 import type { EventQueue } from './event-queue.ts';
 import type { Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -55,14 +55,14 @@ export class Network {
   readonly #believed: Map<string, number> = new Map();
   #nextConnection = 1;
   /** The features that every node announces. */
-  #features: ReadonlySet<string> = new Set(features);
+  #features: ReadonlySet<string> = new Set(handshakeWords);
 
   constructor(options: NetworkOptions) {
     this.#options = options;
     this.delayMs = options.plan.delayMs;
     const { legacyRuleShare, safetyMs } = options.plan;
     if (legacyRuleShare !== undefined) {
-      this.#features = new Set(features.filter((feature) => feature !== namesFeature));
+      this.#features = new Set(handshakeWords.filter((feature) => feature !== namesFeature));
       options.queue.at(legacyRuleShare * safetyMs, () => this.#upgrade());
     }
     const names = [...options.machines.keys()];
@@ -235,7 +235,7 @@ export class Network {
 
   /** Every node announces all features from now on, without losing its connections. */
   #upgrade(): void {
-    this.#features = new Set(features);
+    this.#features = new Set(handshakeWords);
     for (const [node, machine] of this.#options.machines) {
       machine.input(machine.life, () => {
         for (const peer of this.#options.machines.keys())

@@ -3,6 +3,7 @@ import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/repli
 import { drawRegions, type RegionsPlan } from './plan-regions.ts';
 import type { UsersPlan } from './plan-users.ts';
 import type { Range } from './range.ts';
+import { drawFinalization } from './plan-upgrade.ts';
 
 export const faultKinds = [
   'crash',
@@ -77,6 +78,8 @@ export interface Plan extends RegionsPlan {
    * rule and switch under load. Absent: the cluster is new.
    */
   readonly legacyRuleShare?: number;
+  /** The share of `safetyMs` after which an operator finalizes the upgrade. Absent: the cluster is new, and finalizes by itself. */
+  readonly finalizeShare?: number;
   /** Present if the regions record history. `enableAtMs` null: from the start. */
   readonly history?: { readonly enableAtMs: number | null; readonly purgeEveryMs: number | null };
   readonly clientCount: number;
@@ -171,7 +174,7 @@ export function drawPlan(seed: number, random: SeededRandom): Plan {
     turnMsMax: randomPick(skipping(later), [0.35, 0.35, 1, 3]),
     users: null,
   };
-  const plan = { ...drawn, ...drawRegions(seed, drawn), ...drawUpgrade(seed) };
+  const plan = { ...drawn, ...drawRegions(seed, drawn), ...drawUpgrade(seed), ...drawFinalization(seed) };
   const groups = plan.partitionCount * [plan, ...plan.others].reduce((sum, { nodeCount }) => sum + nodeCount, 0);
   return { ...plan, safetyMs: Math.min(plan.safetyMs, Math.max(safetyMsMin, Math.floor(groupMsMax / groups))) };
 }

@@ -19,6 +19,7 @@ import type { Users } from './users/users.ts';
 import type { RunViolation } from './violation.ts';
 import { Watchers } from './watchers.ts';
 import type { World } from './world.ts';
+import { Finalizer } from './upgrade.ts';
 
 export interface RunOptions {
   /** Gets every line of the trace. */
@@ -81,6 +82,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     users?.start();
     askForSplits(system);
     operateHistory(system);
+    const finalizer = new Finalizer(system);
     startReturns(system, { journal, counts });
     if (plan.lastingFaults === undefined) await system.run(plan.safetyMs);
     else violations.push(...(await runLastingFaults(system, plan.lastingFaults)));
@@ -89,6 +91,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     users?.heal();
     if (plan.returns !== undefined) await runUntilOpen(system);
     counts.stopped = true;
+    violations.push(...(await finalizer.finish()));
     const problem = await becomeWhole(system, counts);
     if (problem !== null) violations.push({ invariant: 'liveness', message: problem });
     else violations.push(...(await watchers.check()), ...judgeHistories(system));
@@ -111,11 +114,12 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 type OwnWorkload = Pick<FrontEndsRun, 'run' | 'violations' | 'callCount'>;
 
 async function runOwnWorkload(system: System, run: OwnWorkload): Promise<RunResult> {
-  const crashes = await run.run().then(
-    () => [],
-    (error: unknown) => [crashOf(error)],
-  );
-  const violations = [...crashes, ...run.violations, ...system.worlds.flatMap(({ observer }) => observer.violations)];
+  const finalizer = new Finalizer(system);
+  const found = await run
+    .run()
+    .then(() => finalizer.finish())
+    .catch((error: unknown) => [crashOf(error)]);
+  const violations = [...found, ...run.violations, ...system.worlds.flatMap(({ observer }) => observer.violations)];
   return resultOf(system, { violations, unknown: [], operations: run.callCount });
 }
 

@@ -3,11 +3,10 @@ import { withUsers } from './draw-users.ts';
 import { runSeed } from './run-seed.ts';
 import { expectNoViolation, testSeeds } from './testing/seeds.ts';
 
-// One quick seed per mode; `--bank` follows below. `seeds.soak.test.ts` has more, and `npm run soak` also draws fresh ones.
+// One quick seed per mode; `--bank` and `--evictions` follow below. `seeds.soak.test.ts` has more, and `npm run soak` also draws fresh ones.
 testSeeds({
   '': [3],
   '--users': [3],
-  '--evictions': [8],
   '--returns': [1],
   '--placement': [18],
   '--splits': [16],
@@ -24,6 +23,11 @@ testSeeds({
 it('money moves between partitions, and the sum stays the same', async () => {
   const { sometimes } = await expectNoViolation(1, '--bank');
   expect(sometimes['money moved between partitions']).toBeGreaterThan(0);
+});
+
+it('an upgrade is finalized while regions are evicted', async () => {
+  const { sometimes } = await expectNoViolation(8, '--evictions --upgrade');
+  expect(sometimes['finalized under faults']).toBeGreaterThan(0);
 });
 
 it('a node stops when a disk read fails, instead of treating the record as missing', async () => {

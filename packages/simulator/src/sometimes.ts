@@ -84,6 +84,8 @@ export const sometimesNames = [
   'writes kept for absent holders',
   'partitions split',
   'history enabled under load',
+  'finalized under faults',
+  'finalization refused',
   'history trimmed',
   'history purged',
   'author replicated',

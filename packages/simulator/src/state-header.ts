@@ -79,8 +79,13 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
     for (let left = 13; left > 0; left--) reader.varint();
     reader.text();
     reader.varint();
+    if (version > 6) for (let left = 3; left > 0; left--) reader.varint();
   }
-  if (version > 6) for (let left = 3; left > 0; left--) reader.varint();
+  // Tagged fields.
+  for (let left = version > 7 ? reader.count() : 0; left > 0; left--) {
+    reader.varint();
+    reader.bytes();
+  }
   reader.end();
   const common = new Uint8Array(before + bytes.length - after);
   common.set(bytes.subarray(0, before));

@@ -1,0 +1,65 @@
+import { randomPick, SeededRandom } from '@skerry/base';
+import type { Machine } from './machine.ts';
+import type { System } from './system.ts';
+import type { RunViolation } from './violation.ts';
+
+const operatorSalt = 137 * 2 ** 33;
+const repeatEveryMs = 700;
+const finalizeMsMax = 30_000;
+
+/** Finalizes an upgraded cluster in a random region, and repeats the command as long as no node has the decision. */
+export class Finalizer {
+  readonly #system: System;
+  readonly #random: SeededRandom;
+  readonly #violations: RunViolation[] = [];
+
+  constructor(system: System) {
+    const { plan, queue } = system;
+    this.#system = system;
+    this.#random = new SeededRandom(plan.seed + operatorSalt);
+    if (plan.finalizeShare === undefined) return;
+    queue.at(plan.finalizeShare * plan.safetyMs, () => {
+      const early = system.machines.find(isFinalized);
+      if (early !== undefined) this.#violate(`${early.name} was finalized before an operator asked for it`);
+      this.#order();
+    });
+  }
+
+  /** Call it when the faults are over. Every member must end on the new version, in a new cluster without a command. */
+  async finish(): Promise<RunViolation[]> {
+    const { queue, worlds } = this.#system;
+    const behind = (): string[] =>
+      worlds.flatMap(({ region, members, machines }) =>
+        [...members].flatMap((node) => (isFinalized(machines.get(node) as Machine) ? [] : `${region}/${node}`)),
+      );
+    const endMs = queue.nowMs + finalizeMsMax;
+    while (behind().length > 0 && queue.nowMs < endMs) await this.#system.run(queue.nowMs + 50);
+    if (behind().length > 0)
+      this.#violate(`not finalized ${finalizeMsMax} ms after the last fault: ${behind().join(', ')}`);
+    return this.#violations;
+  }
+
+  #order(): void {
+    const { queue, worlds, machines, plan, sometimes } = this.#system;
+    queue.after(repeatEveryMs, () => this.#order());
+    // The only nodes that have the decision can still be lost, for example with a region that is restored from a backup.
+    if (machines.some(isFinalized)) return;
+    const world = randomPick(this.#random, worlds);
+    const request = { operation: { kind: 'finalizeUpgrade' }, timeoutMs: 4_000 } as const;
+    world.request(randomPick(this.#random, [...world.members]), request, {
+      onAnswer: (answer) => {
+        if (answer.kind === 'done' && queue.nowMs < plan.safetyMs) sometimes.saw('finalized under faults');
+        if (answer.kind === 'error' && answer.code === 'UPGRADE_FIRST') sometimes.saw('finalization refused');
+      },
+      onLost: () => {},
+    });
+  }
+
+  #violate(message: string): void {
+    this.#violations.push({ invariant: 'upgrade', message });
+  }
+}
+
+function isFinalized({ replica }: Machine): boolean {
+  return replica?.upgradeStatus().state === 'finalized';
+}
