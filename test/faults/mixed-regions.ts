@@ -70,7 +70,7 @@ async function run(
   const [here, there] = await Promise.all([first, second].map(keptIn));
   if (here !== there) problems.push(`the data of ${previousRelease} is ${here} in one region, ${there} in the other`);
   for (const { name, log } of cluster.nodes)
-    if (log.includes('runs version 0.1')) problems.push(`${name} mistook ${previousRelease} for 0.1`);
+    if (log.includes('runs version 0.')) problems.push(`${name} mistook ${previousRelease} for an earlier release`);
   return report([{ name: 'writes and deletes', value: rounds.writes, unit: 'count' }], problems.slice(0, 20));
 }
 

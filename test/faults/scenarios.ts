@@ -13,6 +13,7 @@ import { failingDisks } from './failing-disks.ts';
 import { failoverHungDisk } from './failover-hung-disk.ts';
 import { failoverKill } from './failover-kill.ts';
 import { failoverPause } from './failover-pause.ts';
+import { finalizedUpgrade } from './finalized-upgrade.ts';
 import { fullDisk } from './full-disk.ts';
 import { getLastLogCheck } from './get-last-log.ts';
 import { growth } from './growth.ts';
@@ -103,6 +104,7 @@ export const scenarios: readonly Scenario[] = [
   mixedVersions,
   mixedBuilds,
   mixedRegions,
+  finalizedUpgrade,
   unsupportedVersion,
   upgradeHandles,
   migration,

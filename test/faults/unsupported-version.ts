@@ -7,35 +7,53 @@ import type { Region } from './lib/region.ts';
 import { report, type LinkKind, type Report, type Scenario } from './lib/scenario.ts';
 import { pause, until } from './lib/until.ts';
 
-const remedy = 'runs version 0.1: do a rolling upgrade to 0.2 first, or stop all nodes and start them on 0.3';
+const remedies = {
+  '0.1': 'runs version 0.1: upgrade it to 0.2 and 0.3 in turn, or stop all nodes and start them on 0.4',
+  '0.2': 'runs version 0.2: do a rolling upgrade to 0.3 first, or stop all nodes and start them on 0.4',
+} as const;
+
+type Old = keyof typeof remedies;
+
+interface Trial {
+  readonly release: Old;
+  readonly link: LinkKind;
+}
+
 /** Both sides dial several times within this period. */
 const observeMs = 3_000;
 /** A node reports a rejection at most once for each direction and each of the three nodes that it can meet. */
 const linesMax = 6;
 
-/** Fault F13: the nodes and regions of 0.1 are rejected, and its clients and data keep working. */
+/** Fault F13: the nodes and regions of 0.1 and 0.2 are rejected, and their clients and data keep working. */
 export const unsupportedVersion: Scenario = {
   name: 'unsupported-version',
   summary:
-    'a 0.1 node and a 0.1 region are rejected, a 0.1 client works, and a stopped 0.1 cluster starts with all data',
+    'for 0.1 and 0.2: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
   trials: 1,
   run: async ({ link = 'direct', say }) => {
-    const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds('0.1');
+    const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds('0.1', '0.2');
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    const options = { sizes: [3, 1], link, bin: await binOf('0.1'), settings: { partitions: 2 } };
-    return withCluster(options, (cluster) => run(cluster, link, say));
+    const violations: string[] = [];
+    const releases = Object.keys(remedies) as Old[];
+    for (const release of releases) {
+      const options = { sizes: [3, 1], link, bin: await binOf(release), settings: { partitions: 2 } };
+      const found = await withCluster(options, (cluster) => run(cluster, { release, link }, say));
+      violations.push(...found.violations.map((violation) => `${release}: ${violation}`));
+    }
+    return report([{ name: 'releases tried', value: releases.length, unit: 'count' }], violations);
   },
 };
 
-async function run(cluster: Cluster, link: LinkKind, say: (line: string) => void): Promise<Report> {
+async function run(cluster: Cluster, trial: Trial, say: (line: string) => void): Promise<Report> {
+  const { release } = trial;
   const [upgraded, old] = [cluster.region(0), cluster.region(1)];
   const kept = await fill(upgraded);
   await Promise.all(cluster.nodes.map((node) => node.stop()));
-  const violations = await nodeIsRejected(upgraded);
-  say('a 0.1 node was rejected');
-  violations.push(...(await missing(upgraded, kept)), ...(await oldClientWorks(upgraded)));
-  violations.push(...(await regionIsRejected({ upgraded, old }, link)));
-  say('a 0.1 region was rejected');
+  const violations = await nodeIsRejected(upgraded, release);
+  say(`a ${release} node was rejected`);
+  violations.push(...(await missing(upgraded, kept)), ...(await oldClientWorks(upgraded, release, 'before/')));
+  violations.push(...(await regionIsRejected({ upgraded, old }, trial)));
+  say(`a ${release} region was rejected`);
   for (const node of old.nodes) {
     await node.stop();
     node.start({ bin: skerryBin });
@@ -43,22 +61,24 @@ async function run(cluster: Cluster, link: LinkKind, say: (line: string) => void
   await cluster.joined();
   await cluster.level();
   const [here, there] = await Promise.all([keysOf(upgraded), keysOf(old)]);
-  if (here.join() !== there.join() || !here.includes('from/0.1'))
+  if (here.join() !== there.join() || !here.includes('from/old'))
     violations.push(`after the upgrade of both regions, one has ${here.join()} and the other has ${there.join()}`);
+  await upgraded.nodes[0]?.order('/admin/upgrade', { finalize: true });
+  violations.push(...(await missing(upgraded, kept)), ...(await oldClientWorks(upgraded, release, 'finalized/')));
   return report([], violations);
 }
 
-/** Starts the stopped region with its last node still on 0.1, and upgrades that node afterwards. */
-async function nodeIsRejected(region: Region): Promise<string[]> {
+/** Starts the stopped region with its last node still on the old release, and upgrades that node afterwards. */
+async function nodeIsRejected(region: Region, release: Old): Promise<string[]> {
   const old = region.nodes.at(-1) as RegionNode;
   for (const node of region.others(old)) node.start({ bin: skerryBin });
   await region.ready();
   old.start();
-  const text = `the node ${remedy}`;
+  const text = `the node ${remedies[release]}`;
   await until('every node to log the rejection', () => region.nodes.every(({ log }) => log.includes(text)));
   await pause(observeMs);
   const problems = floods(region.nodes, text);
-  if (await old.isReady()) problems.push(`${old.name} runs 0.1 and serves consistent calls`);
+  if (await old.isReady()) problems.push(`${old.name} runs ${release} and serves consistent calls`);
   await old.stop();
   old.start({ bin: skerryBin });
   await region.ready();
@@ -67,39 +87,39 @@ async function nodeIsRejected(region: Region): Promise<string[]> {
 
 async function regionIsRejected(
   { upgraded, old }: Record<'upgraded' | 'old', Region>,
-  link: LinkKind,
+  { release, link }: Trial,
 ): Promise<string[]> {
   for (const node of old.nodes) node.start();
   await old.ready();
-  const text = `the region ${remedy}`;
+  const text = `the region ${remedies[release]}`;
   const logs = ({ nodes }: Region): boolean => nodes.some(({ log }) => log.includes(text));
-  // Version 0.1 logs nothing that it receives over NATS.
+  // Over NATS, there is no connection that could be closed with a reason.
   await until('the rejection to be logged', () => logs(upgraded) && (link === 'nats' || logs(old)), 60_000);
-  await (await old.client(old.nodes, { discover: false })).set('from/0.1', 'written');
-  await (await upgraded.client(upgraded.nodes, { discover: false })).set('from/0.3', 'written');
+  await (await old.client(old.nodes, { discover: false })).set('from/old', 'written');
+  await (await upgraded.client(upgraded.nodes, { discover: false })).set('from/new', 'written');
   await pause(observeMs);
   const problems = floods([...upgraded.nodes, ...old.nodes], text);
-  if ((await keysOf(upgraded)).includes('from/0.1')) problems.push('a write of the rejected region was applied');
+  if ((await keysOf(upgraded)).includes('from/old')) problems.push('a write of the rejected region was applied');
   // Over NATS, a region reads the other region's stream without asking it.
-  if (link === 'direct' && (await keysOf(old)).includes('from/0.3'))
+  if (link === 'direct' && (await keysOf(old)).includes('from/new'))
     problems.push('the rejected region received a write');
   return problems;
 }
 
-async function oldClientWorks(region: Region): Promise<string[]> {
-  const connect = await clientOf('0.1');
+async function oldClientWorks(region: Region, release: Old, prefix: string): Promise<string[]> {
+  const connect = await clientOf(release);
   const db = await connect({ endpoints: region.nodes.map(({ clientUrl }) => clientUrl) });
   try {
-    await db.set('client/text', 'first');
-    await db.swap('client/text', 'second', 'first');
-    const { receipt = '' } = await db.counter('client/counter').add(3, { consistent: false });
+    await db.set(`${prefix}text`, 'first');
+    await db.swap(`${prefix}text`, 'second', 'first');
+    const { receipt = '' } = await db.counter(`${prefix}counter`).add(3, { consistent: false });
     await db.receipt(receipt).wait();
     const found = [
-      (await db.get('client/text')).value,
-      (await db.counter('client/counter').get()).value,
-      (await db.list('client/')).entries.length,
+      (await db.get(`${prefix}text`)).value,
+      (await db.counter(`${prefix}counter`).get()).value,
+      (await db.list(prefix)).entries.length,
     ].join();
-    return found === 'second,3,2' ? [] : [`the 0.1 client reads ${found} instead of second,3,2`];
+    return found === 'second,3,2' ? [] : [`the old client reads ${found} instead of second,3,2`];
   } finally {
     await db.close();
   }

@@ -16,6 +16,7 @@ export const faultTable: Readonly<Record<string, readonly string[]>> = {
     'mixed-versions',
     'mixed-builds',
     'mixed-regions',
+    'finalized-upgrade',
     'unsupported-version',
     'upgrade-handles',
     'migration',

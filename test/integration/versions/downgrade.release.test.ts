@@ -15,7 +15,7 @@ describe('server --downgrade', () => {
       const kept = readJson<Kept>('release-0.2', 'kept.json');
       expect(await missing(region, kept)).toEqual([]);
       const db = await region.client();
-      await db.set('new/register', 'from 0.3', { message: 'needs history' });
+      await db.set('new/register', 'after the upgrade', { message: 'needs history' });
       await db.boundedCounter('more/stock').take(1);
       await region.settled();
       const contents = await contentsOf(db);
@@ -23,7 +23,9 @@ describe('server --downgrade', () => {
       for (const node of region.nodes) {
         const before = filesOf(node);
         expect(await node.downgrade()).toBe(0);
-        expect(node.log).toContain('is ready for version 0.2 and needed no conversion. Version 0.1 cannot open it');
+        expect(node.log).toContain(
+          'is ready for version 0.3 or 0.2 and needed no conversion. Version 0.1 cannot open it',
+        );
         expect(filesOf(node)).toEqual(before);
         node.start({ bin });
       }

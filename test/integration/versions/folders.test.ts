@@ -17,25 +17,34 @@ describe('stored data', { timeout: 120_000 }, () => {
     ['0.1', 2],
     ['0.2', 4],
     ['0.3', 4],
-  ])('of version %s opens with all its content on every node, and takes new writes', async (release, partitions) => {
-    const fixture = `release-${release}`;
-    const kept = readJson<Kept>(fixture, 'kept.json');
-    const region = await open(fixture, { settings });
-    expect(await missing(region, kept)).toEqual([]);
-    for (const status of await region.settled()) expect(status.partitions).toHaveLength(partitions);
-    for (const node of region.nodes) {
-      const { keys, conflicts } = await contentsOf(await region.pinned(node));
-      // The pending write came after the contents were recorded, and `missing` has checked it.
-      const recorded = keys.filter(({ key }) => key !== kept.pending.key);
-      expect({ keys: recorded, conflicts }).toEqual(readJson<Contents>(fixture, 'contents.json'));
-    }
-    expect(await leaseProblems(region)).toEqual([]);
-    const db = await region.client();
-    await db.set('kept/promoted', 'again');
-    expect((await db.get('kept/promoted')).value).toBe('again');
-    expect((await db.counter('kept/counter').add(1)).value).toBe(6n);
-    region.requireNoCrash();
-  });
+  ])(
+    'of version %s opens with all its content on every node, before and after finalizing, and takes new writes',
+    async (release, partitions) => {
+      const fixture = `release-${release}`;
+      const kept = readJson<Kept>(fixture, 'kept.json');
+      const region = await open(fixture, { settings });
+      expect(await missing(region, kept)).toEqual([]);
+      for (const status of await region.settled()) expect(status.partitions).toHaveLength(partitions);
+      const expectContents = async (): Promise<void> => {
+        for (const node of region.nodes) {
+          const { keys, conflicts } = await contentsOf(await region.pinned(node));
+          // The pending write came after the contents were recorded, and `missing` has checked it.
+          const recorded = keys.filter(({ key }) => key !== kept.pending.key);
+          expect({ keys: recorded, conflicts }).toEqual(readJson<Contents>(fixture, 'contents.json'));
+        }
+      };
+      await expectContents();
+      await region.nodes[0]?.order('/admin/upgrade', { finalize: true });
+      await region.settled();
+      await expectContents();
+      expect(await leaseProblems(region)).toEqual([]);
+      const db = await region.client();
+      await db.set('kept/promoted', 'again');
+      expect((await db.get('kept/promoted')).value).toBe('again');
+      expect((await db.counter('kept/counter').add(1)).value).toBe(6n);
+      region.requireNoCrash();
+    },
+  );
 
   test.each(['0.2', '0.3'])(
     'of version %s keeps its roles and tokens in force, and its backup restores every value',

@@ -7,6 +7,7 @@ import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { Region } from '../../faults/lib/region.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordRelease } from './releases.ts';
+import { recordLinkedRegions } from './linked-regions.ts';
 
 let region: Region | null = null;
 
@@ -16,16 +17,16 @@ afterEach(async () => {
   region = null;
 });
 
-/**
- * To add the fixtures of a release, list it in `test/faults/lib/builds.ts`, run this file with `SKERRY_RECORD_RELEASE=VERSION`, and add
- * the version to `folders.test.ts` and `linked-regions.system.test.ts`. Never record an existing fixture again to make a test pass. If one no longer opens, raise
- * `formatVersion` (and `peerProtocolVersion`, if records of the applied state changed), and convert the old format at the start.
+/*
+ * To add the fixtures of a release, list it in `test/faults/lib/builds.ts`, run this file with `SKERRY_RECORD_FIXTURE=VERSION`, and add
+ * them to `folders.test.ts` and `linked-regions.system.test.ts`. For a new format between releases, give a name such as `format-9-NAME`
+ * instead, which records three regions of this version. Never record an existing fixture again to make a test pass.
  */
-const release = process.env['SKERRY_RECORD_RELEASE'];
-// The fixtures are committed, so this runs once for each release.
-test.runIf(release !== undefined)(
-  'records the fixtures of a release (skipped without SKERRY_RECORD_RELEASE)',
-  () => recordRelease(release as Release),
+const wanted = process.env['SKERRY_RECORD_FIXTURE'] ?? '';
+// The fixtures are committed, so this runs once for each of them.
+test.runIf(wanted !== '')(
+  'records a fixture (skipped without SKERRY_RECORD_FIXTURE)',
+  () => (wanted.startsWith('format-') ? recordLinkedRegions(wanted, null) : recordRelease(wanted as Release)),
   600_000,
 );
 

@@ -64,10 +64,10 @@ describe('history', { timeout: 120_000 }, () => {
     },
   );
 
-  test('in its first stored format prevents a downgrade, and stays readable', async () => {
+  test('in its first stored format prevents a downgrade to 0.2, and stays readable', async () => {
     const folder = unpack('format-9-history');
     const [node] = (await Region.plan({ ...recorded, folder })).nodes;
-    expect(await node?.downgrade()).toBe(1);
+    expect(await node?.downgrade()).toBe(0);
     expect(node?.log).toContain('revisions: the region has recorded history');
     const db = await (await startRegion({ ...recorded, folder })).client();
     expect(await valuesOf(db, 'counted')).toEqual(counted.toReversed());

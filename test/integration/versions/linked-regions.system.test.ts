@@ -12,8 +12,7 @@ const asOperator = { accessToken: bootstrapToken };
 const everywhere = { regions: 'all' } as const;
 const eventually = { timeout: 30_000 };
 
-describe.each(['0.3'])('three regions that version %s stored', (release) => {
-  const fixture = `release-${release}-regions`;
+describe.each(['release-0.3-regions', 'format-9-finalized'])('the three regions of %s', (fixture) => {
   const { tokens, fencingToken, listings } = readJson<Recorded>(fixture, 'recorded.json');
 
   test('keep their history, authors, voters, leases, lock regions and access rules, and continue with them', async () => {
@@ -49,6 +48,8 @@ describe.each(['0.3'])('three regions that version %s stored', (release) => {
     ]);
     expect((await operator.history('shop/password')).entries).toMatchObject([{ value: 'rotated' }, { purged: true }]);
 
+    await runCli(skerryBin, third, ['upgrade', 'finalize', '--access-token', bootstrapToken]);
+    expect((await operator.history('shop/mode')).entries).toHaveLength(3);
     const hold = await lock(await third.client(third.nodes, asOperator), 'shop/job', { scope: 'global' });
     expect(hold.token > fencingToken).toBe(true);
     await hold.release();

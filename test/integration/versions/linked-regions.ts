@@ -1,4 +1,4 @@
-// The fixture `release-VERSION-regions`: three regions of one node, with every feature in use that stores state of its own.
+// The fixtures `release-VERSION-regions` and `format-9-finalized`: three regions of one node, with every feature in use that stores state of its own.
 import { join } from 'node:path';
 import { lock } from '@skerry/recipes';
 import { binOf, clientOf, type Release } from '../../faults/lib/builds.ts';
@@ -7,6 +7,8 @@ import { askOnce } from '../../faults/lib/kept-extras.ts';
 import type { Region } from '../../faults/lib/region.ts';
 import { until } from '../../faults/lib/until.ts';
 import { fixturePath, pack, runCli, writeJson } from './folders.ts';
+import { connect as ownConnect } from '@skerry/client';
+import { skerryBin } from '../../faults/lib/region-node.ts';
 
 /** This token, like those in a fixture, is valid nowhere else. */
 export const bootstrapToken = 'only-for-the-fixture';
@@ -40,10 +42,9 @@ export async function listingsOf(bin: string, region: Region): Promise<object> {
   };
 }
 
-/** Records the data directories and a backup, all written by the release's own server, client and CLI. */
-export async function recordLinkedRegions(release: Release): Promise<void> {
-  const fixture = `release-${release}-regions`;
-  const bin = await binOf(release);
+/** Records the data directories and a backup, all written by the release's own server, client and CLI. Null: by this version. */
+export async function recordLinkedRegions(fixture: string, release: Release | null): Promise<void> {
+  const bin = release === null ? skerryBin : await binOf(release);
   // The data keeps these addresses, so they are outside the range from which other tests take their ports.
   const ports = [1, 2, 3].map((region) => [0, 1, 2].map((use) => 10_700 + 10 * region + use));
   await withCluster({ ...linkedRegions, bin, ports }, async (cluster) => {
@@ -71,8 +72,8 @@ export async function recordLinkedRegions(release: Release): Promise<void> {
 }
 
 /** Resolves to the global lock's last fencing token. */
-async function fill(cluster: Cluster, release: Release, tokens: Recorded['tokens']): Promise<string> {
-  const connect = await clientOf(release);
+async function fill(cluster: Cluster, release: Release | null, tokens: Recorded['tokens']): Promise<string> {
+  const connect = release === null ? ownConnect : await clientOf(release);
   const open = (index: number, accessToken: string): ReturnType<typeof connect> =>
     connect({ endpoints: cluster.region(index).nodes.map(({ clientUrl }) => clientUrl), accessToken });
   const [deploy, alice, operator] = [

@@ -62,7 +62,7 @@ export async function recordRelease(release: Release): Promise<void> {
     writeJson(fixture, 'kept.json', kept);
   });
   if (release !== '0.1') await recordAccess(bin, `${fixture}-access`);
-  if (release !== '0.1' && release !== '0.2') await recordLinkedRegions(release);
+  if (release !== '0.1' && release !== '0.2') await recordLinkedRegions(`${fixture}-regions`, release);
 }
 
 async function addValues(db: Client, release: Release): Promise<void> {

@@ -4,6 +4,7 @@ import { binOf, clientOf, releases, whyNoBuilds } from '../../faults/lib/builds.
 import type { RegionNode } from '../../faults/lib/region-node.ts';
 import { Region } from '../../faults/lib/region.ts';
 import { TwoRegions } from '../region/two-regions.ts';
+import { skerry } from '../cli/in-process.ts';
 
 const local = { consistent: false } as const;
 const keysOf = (prefix: string): string[] => Array.from({ length: 8 }, (_, at) => `${prefix}${at}`);
@@ -84,6 +85,21 @@ describe.skipIf(noBuilds !== null)(
         expect(swapped).toMatchObject({ outcome: 'applied' });
         expect(await db.get(key, local)).toMatchObject({ value: 'third' });
       }
+    });
+
+    test('never turns a call with regions or history into a plain one', async () => {
+      const endpoint = region.nodes[0]?.clientUrl ?? '';
+      const [db, byDefault] = [await region.client(), await region.client(region.nodes, { regions: 'majority' })];
+      const refusal = { code: 'UPGRADE_FIRST', definite: true };
+      await expect(db.set('refused', 'v', { regions: 2 })).rejects.toMatchObject(refusal);
+      await expect(byDefault.set('refused', 'v')).rejects.toMatchObject(refusal);
+      await expect(db.replicated()).rejects.toMatchObject(refusal);
+      await expect(db.history('refused')).rejects.toMatchObject(refusal);
+      for (const line of ['kv set refused v --wait-regions majority', 'region sync']) {
+        const { code, err } = await skerry(endpoint, line.split(' '));
+        expect([code, err]).toEqual([1, expect.stringContaining('requires version 0.3')]);
+      }
+      expect((await db.get('refused')).value).toBeNull();
     });
 
     test('is told that a partitioned node is behind, and gets current results once it has caught up', async () => {

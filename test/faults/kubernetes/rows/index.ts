@@ -15,7 +15,6 @@ import { upgrade } from './upgrade.ts';
 /** The longest rows come first, so that all lanes finish at about the same time. */
 export const rows: readonly Row[] = [
   upgrade,
-  downgrade('0.2'),
   downgrade(previousRelease),
   names,
   resize,

@@ -1,13 +1,14 @@
+import { previousRelease } from '../../lib/builds.ts';
 import { Release } from '../release.ts';
 import type { Row, Trial } from '../trial.ts';
 
-/** Upgrades a release of the 0.2 chart and image, whose certificates have only the short names. */
+/** Upgrades a release of the previous chart and image that still has the short names of the 0.2 chart, also in its certificates. */
 export const names: Row = {
   name: 'names',
-  from: '0.2',
+  from: previousRelease,
   async run(trial) {
     const north = new Release(trial, 'names');
-    await north.installEarlier('--set tls.secret=certs');
+    await north.installEarlier('--set tls.secret=certs,qualifiedNames=false');
     await issueCertificates(trial, north, ['north-nodes']);
     north.credentials = { tls: { ca: trial.read('certs/ca.pem') } };
     await north.untilRolledOut();
@@ -23,7 +24,7 @@ export const names: Row = {
 
     await north.follow('Upgrade');
     await north.untilRolledOut();
-    await trial.measure(load, 'in the upgrade from 0.2 with TLS');
+    await trial.measure(load, 'in the upgrade with TLS');
     await expectNames('north-nodes');
     await trial.expectRefusal(north.upgrade('--set nodes=5'), 'has no north-3.pem');
 

@@ -1,15 +1,18 @@
-import { chartOf } from '../chart.ts';
+import { checkoutOf, previousRelease } from '../../lib/builds.ts';
+import { chartOf, imageTagOf } from '../chart.ts';
 import { Release } from '../release.ts';
 import type { Row } from '../trial.ts';
 
-/** Installs this chart with the 0.2 chart's values.yaml and a 0.2 image, and upgrades to the default image before it is available. */
+/** Installs this chart with the 0.2 chart's values.yaml and the previous release's image, and upgrades to the default image before it is available. */
 export const oldValues: Row = {
   name: 'old-values',
-  from: '0.2',
+  from: previousRelease,
   async run(trial) {
     const north = new Release(trial, 'old-values');
-    const chart = `north infra/helm/skerry -f ${chartOf(trial.earlierCheckout)}/values.yaml`;
-    await north.helm(`install ${chart} --create-namespace --set image.repository=$IMAGE,image.tag=0.1.0`);
+    const chart = `north infra/helm/skerry -f ${chartOf(await checkoutOf('0.2'))}/values.yaml`;
+    await north.helm(
+      `install ${chart} --create-namespace --set image.repository=$IMAGE,image.tag=${imageTagOf(trial.earlierCheckout)}`,
+    );
     await north.untilRolledOut();
     const load = await north.startLoad();
 

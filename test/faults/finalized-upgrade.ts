@@ -1,0 +1,101 @@
+import { execFile } from 'node:child_process';
+import { binOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
+import { withCluster, type Cluster } from './lib/cluster.ts';
+import { FeatureLoad } from './lib/feature-load.ts';
+import { hasNatsServer } from './lib/nats-broker.ts';
+import { skerryBin, type RegionNode } from './lib/region-node.ts';
+import type { Region } from './lib/region.ts';
+import { report, type Report, type Scenario } from './lib/scenario.ts';
+import { until } from './lib/until.ts';
+
+const bootstrapToken = 'only-for-this-scenario';
+
+/** Fault F13: the whole procedure of docs/upgrading.md. */
+export const finalizedUpgrade: Scenario = {
+  name: 'finalized-upgrade',
+  summary: `three regions of ${previousRelease} are upgraded under load, one node goes back and forward, and they are finalized: no call fails`,
+  trials: 1,
+  run: async ({ say, link = 'direct' }) => {
+    const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(previousRelease);
+    if (skipped !== null) return { figures: [], violations: [], skipped };
+    const options = { link, bin: await binOf(previousRelease), settings: { partitions: 2, bootstrapToken } };
+    return withCluster(options, async (cluster) => {
+      const load = new FeatureLoad(cluster, { name: 'deploy', accessToken: await prepare(cluster) });
+      try {
+        return await upgrade(cluster, load, say);
+      } finally {
+        await load.close();
+      }
+    });
+  },
+};
+
+/** Runs this version's CLI, and resolves to its exit code and all of its output. */
+function skerry({ nodes }: Region, line: string): Promise<{ readonly code: number; readonly text: string }> {
+  const args = [
+    skerryBin,
+    ...line.split(' '),
+    '--endpoint',
+    nodes[0]?.clientUrl ?? '',
+    '--access-token',
+    bootstrapToken,
+  ];
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, (error, out, err) => resolve({ code: Number(error?.code ?? 0), text: out + err }));
+  });
+}
+
+/** Waits for the voters, and resolves to the callers' token. */
+async function prepare(cluster: Cluster): Promise<string> {
+  const first = cluster.region(0);
+  await skerry(first, 'access role set all --allow read,write,watch:');
+  const { text } = await skerry(first, 'access token create deploy --role all -o json');
+  const db = await first.client(first.nodes, { accessToken: bootstrapToken });
+  await until('three voters', async () => (await db.voters()).voters.filter(({ counts }) => counts).length === 3);
+  await cluster.level();
+  return (JSON.parse(text.slice(0, text.lastIndexOf('}') + 1)) as { token: string }).token;
+}
+
+async function upgrade(cluster: Cluster, load: FeatureLoad, say: (line: string) => void): Promise<Report> {
+  const { problems } = load;
+  const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
+  const expectCli = async (region: Region, line: string, [code, pattern]: [number, RegExp]): Promise<void> => {
+    const found = await skerry(region, line);
+    if (found.code !== code || !pattern.test(found.text))
+      problems.push(`${line} exited with ${found.code}: ${found.text}`);
+  };
+  const restart = async (region: Region, node: RegionNode, bin: string): Promise<void> => {
+    await node.stop();
+    if (bin !== skerryBin && (await node.downgrade()) !== 0) problems.push(`no downgrade: ${node.log.slice(-300)}`);
+    node.start({ bin });
+    await region.ready();
+    await load.progress();
+    say(
+      `${node.name} runs ${bin === skerryBin ? 'this version' : previousRelease}: ${problems.length} violations so far`,
+    );
+  };
+  await load.start();
+  await load.progress();
+  await expectCli(first, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.3/]);
+  // One node of each region in turn, so that all regions are mixed at the same time.
+  for (const index of [0, 1, 2])
+    for (const region of cluster.regions) await restart(region, region.nodes[index] as RegionNode, skerryBin);
+  await expectCli(first, 'status', [0, /waits to be finalized.*skerry upgrade finalize/]);
+
+  const returning = await second.leader();
+  await restart(second, returning, await binOf(previousRelease));
+  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.3`)]);
+  await restart(second, returning, skerryBin);
+
+  await expectCli(third, 'upgrade finalize', [0, /^The cluster version is 0\.4: the upgrade is finalized\.\n$/]);
+  await load.progress();
+  for (const region of cluster.regions) await expectCli(region, 'upgrade status', [0, /the upgrade is finalized/]);
+  await returning.stop();
+  if ((await returning.downgrade()) !== 1) problems.push('--downgrade accepted a finalized directory');
+  returning.start({ bin: skerryBin });
+  await second.ready();
+  await load.progress();
+  await load.finish();
+  for (const region of cluster.regions) region.requireNoCrash();
+  return report([{ name: 'rounds of calls', value: load.roundCount, unit: 'count' }], problems.slice(0, 20));
+}
