@@ -13,7 +13,7 @@ import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from './admin/face.ts';
 import { KeptRules } from './access/kept-rules.ts';
 import { NodeAccess } from './access/node-access.ts';
-import { upgradeWarnings } from './admin/upgrade.ts';
+import { peerWarning, upgradeWarnings } from './admin/upgrade.ts';
 import { addRelay } from './admin/relay.ts';
 import { factsOf, reportNews } from './admin/reporter.ts';
 import { BackgroundScrub } from './background.ts';
@@ -467,7 +467,8 @@ export class NodeServer {
       warnings: [
         ...(this.#replica?.placementWarnings() ?? []),
         ...(this.#links?.warnings() ?? []),
-        ...upgradeWarnings(upgrade),
+        ...(this.#mesh?.versionRefusals().map(peerWarning) ?? []),
+        ...upgradeWarnings(upgrade, config.clusterVersion),
       ],
       notReady: this.#standing.absence?.detail ?? null,
       clients: this.#gateway.connectionCount,

@@ -89,7 +89,6 @@ async function* changesOf(
 ): AsyncGenerator<Row> {
   const options = {
     ...callOptions(flags, terminal),
-    ...(flags.since && { since: flags.since }),
     prefix: flags.prefix === true,
     consistent: !isLocal(flags),
     limit: Math.min(pageLimit, flags.limit ?? Infinity),
@@ -97,10 +96,12 @@ async function* changesOf(
   let before: string | null = null;
   do {
     const page = await db.history.list(key, before === null ? options : { ...options, before });
-    seen.count += page.entries.length;
+    // The node refuses a `since` that is older than its history, so this command cuts the list itself.
+    const entries = page.entries.filter(({ time }) => flags.since === undefined || time >= flags.since);
+    seen.count += entries.length;
     seen.hasConflicts ||= page.conflicts;
-    yield* page.entries;
-    before = page.next;
+    yield* entries;
+    before = entries.length < page.entries.length ? null : page.next;
   } while (before !== null);
 }
 
@@ -111,7 +112,8 @@ const allColumns: readonly Column<Row>[] = [
   { heading: 'AUTHOR', cell: ({ author }) => author },
   {
     heading: 'MESSAGE',
-    cell: ({ message, baseline }) => (baseline ? '(oldest value kept)' : message && shorten(message, cellLengthMax)),
+    cell: ({ message, baseline }) =>
+      message ? shorten(message, cellLengthMax) : baseline ? '(oldest value kept)' : message,
   },
   { heading: 'KEY', cell: ({ key }) => key },
   { heading: 'VALUE', cell: valueCell },

@@ -3,7 +3,15 @@ import { regionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { AdminRefusal, locate, requestAdmin, type Asking } from '../admin.ts';
-import { onSession, withConnection, type CliContext, type Session } from '../command.ts';
+import {
+  callOptions,
+  onSession,
+  withConnection,
+  withDeadline,
+  type CliContext,
+  type DeadlineFlags,
+  type Session,
+} from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
@@ -12,16 +20,25 @@ import type { ConnectionFlags } from '../settings.ts';
 const spreadMsMax = 10_000;
 const pollEveryMs = 100;
 
+const remedy =
+  'Upgrade the old nodes one release at a time. Start the unreachable ones, or remove or evict those that will not return.';
+/** Version 0.2 reports itself as 0.1.0. */
+const earliestReleases = '0.1 or 0.2';
+
 /** The part of a node's `/status` that these commands read. Releases before 0.4 have no `upgrade`. */
 interface NodeVersions {
   readonly version: string;
   readonly upgrade?: UpgradeStatus | null;
 }
 
+type Member = RegionUpgrade['nodes'][number];
+
 interface Survey {
   readonly status: UpgradeStatus;
   /** The node that reported the status; null if no node of the region has the upgrade API. */
   readonly source: { readonly node: string; readonly url: string } | null;
+  /** A node of the connected region responds, and runs an earlier release. */
+  readonly hasOldNode: boolean;
 }
 
 export function upgradeCommand(context: CliContext): Command {
@@ -40,11 +57,11 @@ Examples:
 }
 
 function statusCommand(context: CliContext): Command {
-  const command = withConnection(new Command('status')).description(
+  const command = withDeadline(withConnection(new Command('status'))).description(
     'show the cluster version, and the release of every node and region',
   );
-  return onSession<ConnectionFlags>(context, command, async (session) => {
-    const { status, source } = await survey(session, askingOf(context, session));
+  return onAsking(context, command, async (session, asking) => {
+    const { status, source } = await survey(session, asking);
     if (session.output === 'json') session.terminal.out(formatJson(status));
     else session.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}`);
     if (source === null)
@@ -54,20 +71,16 @@ function statusCommand(context: CliContext): Command {
 }
 
 function finalizeCommand(context: CliContext): Command {
-  const command = withConnection(new Command('finalize')).description(
+  const command = withDeadline(withConnection(new Command('finalize'))).description(
     'raise the cluster version in all regions, once all nodes run the new release; this cannot be undone',
   );
-  return onSession<ConnectionFlags>(context, command, async (session) => {
-    const asking = askingOf(context, session);
-    const { status: before, source } = await survey(session, asking);
-    const upgradeFirst = refusal(`upgrade the nodes first: ${before.obstacles.join(', ')}`);
-    if (source === null) throw upgradeFirst;
+  return onAsking(context, command, async (session, asking) => {
+    const { status: before, source, hasOldNode } = await survey(session, asking);
+    if (source === null || (hasOldNode && before.state !== 'finalized')) throw refusal(before.obstacles.join(', '));
     const call = async (body?: object): Promise<UpgradeStatus> =>
       (await requestAdmin({ ...source, ...(body && { body }) }, asking)).json() as Promise<UpgradeStatus>;
     let status = await call({ finalize: true }).catch((error: unknown) => {
       if (!(error instanceof AdminRefusal)) throw error;
-      // The endpoint relays the request, which a node of 0.3 cannot do.
-      if (error.status === 404 && before.obstacles.length > 0) throw upgradeFirst;
       throw error.problem.code === 'UPGRADE_FIRST' ? refusal(error.problem.detail ?? '') : error;
     });
     for (let waitedMs = 0; behindIn(status).length > 0 && waitedMs < spreadMsMax; waitedMs += pollEveryMs) {
@@ -80,12 +93,26 @@ function finalizeCommand(context: CliContext): Command {
   });
 }
 
-function askingOf({ credentials }: CliContext, { db, terminal }: Session): Asking {
-  return { db, signal: terminal.interrupted, credentials };
+/** Admin requests have no deadline of their own, so `--timeout` interrupts them. */
+function onAsking(
+  context: CliContext,
+  command: Command,
+  body: (session: Session, asking: Asking) => Promise<number>,
+): Command {
+  return onSession<ConnectionFlags & DeadlineFlags>(context, command, async (session, flags) => {
+    const { db, terminal } = session;
+    const { timeoutMs = flags.wait === false ? 1_000 : undefined } = callOptions(flags, terminal);
+    const deadline = timeoutMs === undefined ? [] : [AbortSignal.timeout(Math.ceil(timeoutMs))];
+    const signal = AbortSignal.any([terminal.interrupted, ...deadline]);
+    return body(session, { db, signal, credentials: context.credentials }).catch((error: unknown) => {
+      if (deadline[0]?.aborted !== true) throw error;
+      throw new CliError('timed out. To see the cluster version, run: skerry upgrade status', exitCode.timeout);
+    });
+  });
 }
 
 function refusal(reason: string): CliError {
-  return new CliError(`UPGRADE_FIRST: nothing was finalized: ${reason}`, exitCode.refused);
+  return new CliError(`UPGRADE_FIRST: nothing was finalized: ${reason}.\n${remedy}`, exitCode.refused);
 }
 
 /** Asks every node of the connected region, because only the upgraded ones know the other regions' releases. */
@@ -102,29 +129,52 @@ async function survey({ db }: Session, asking: Asking): Promise<Survey> {
         : { node: member.node, url: `${located.url}/admin/upgrade`, ...versionsIn(located.status as NodeVersions) };
     }),
   );
-  for (const reply of replies)
-    if ('upgrade' in reply && reply.upgrade !== null) return { status: reply.upgrade, source: reply };
-  const [release] = replies.flatMap((reply) => reply.release ?? []).toSorted();
-  if (release === undefined) {
+  const nodes = replies.map(({ node, release }) => ({ node, release }));
+  const [oldest] = nodes.flatMap(({ release }) => release ?? []).toSorted();
+  if (oldest === undefined) {
     const problems = replies.map((reply) => `${reply.node}: ${'problem' in reply ? reply.problem : ''}`);
     throw new CliError(`no node of ${region} responds: ${problems.join('; ')}`);
   }
-  const nodes = replies.map((reply) => ({ node: reply.node, release: reply.release }));
+  const phraseOf = ({ node, release }: Member): string =>
+    `node ${node} of ${region} ${release === null ? 'is unreachable' : `runs ${release}`}`;
+  for (const reply of replies) {
+    if (!('upgrade' in reply) || reply.upgrade === null) continue;
+    const old = nodes.filter(({ release }) => release !== null && release < reply.release);
+    return { status: withOldNodes(reply.upgrade, old, phraseOf), source: reply, hasOldNode: old.length > 0 };
+  }
   const own: RegionUpgrade = {
     region: regionId(region),
     state: 'self',
-    clusterVersion: release,
+    clusterVersion: oldest,
     nodes,
     rejection: null,
   };
-  const obstacles = nodes.map(
-    (one) => `node ${one.node} of ${region} ${one.release === null ? 'is unreachable' : `runs ${one.release}`}`,
-  );
-  return { status: { release, clusterVersion: release, state: 'waiting', obstacles, regions: [own] }, source: null };
+  const status = {
+    release: oldest,
+    clusterVersion: oldest,
+    state: 'waiting',
+    obstacles: nodes.map(phraseOf),
+    regions: [own],
+  } as const;
+  return { status, source: null, hasOldNode: true };
+}
+
+/** A node reports a peer that it has rejected as unreachable, but this command has reached that peer. */
+function withOldNodes(
+  status: UpgradeStatus,
+  old: readonly Member[],
+  phraseOf: (member: Member) => string,
+): UpgradeStatus {
+  const corrected = new Map(old.map((member) => [phraseOf({ ...member, release: null }), phraseOf(member)]));
+  const regions = status.regions.map((region) => {
+    const nodes = region.nodes.map((member) => old.find(({ node }) => node === member.node) ?? member);
+    return region.state === 'self' ? { ...region, nodes } : region;
+  });
+  return { ...status, regions, obstacles: status.obstacles.map((phrase) => corrected.get(phrase) ?? phrase) };
 }
 
 function versionsIn({ version, upgrade = null }: NodeVersions): { release: string; upgrade: UpgradeStatus | null } {
-  return { release: version.split('.').slice(0, 2).join('.'), upgrade };
+  return { release: version.startsWith('0.1.') ? earliestReleases : version.split('.').slice(0, 2).join('.'), upgrade };
 }
 
 function nodeTable({ regions }: UpgradeStatus): string {
@@ -133,16 +183,18 @@ function nodeTable({ regions }: UpgradeStatus): string {
   );
   return formatTable(rows, [
     { heading: 'REGION', cell: ({ region }) => region.region },
-    { heading: 'STATE', cell: ({ region }) => region.state },
+    { heading: 'STATE', cell: ({ region }) => (region.rejection === null ? region.state : 'rejected') },
     { heading: 'CLUSTER VERSION', cell: ({ region }) => region.clusterVersion ?? 'unknown' },
     { heading: 'NODE', cell: ({ member }) => member?.node ?? null },
     { heading: 'RELEASE', cell: ({ member }) => member?.release ?? 'unknown' },
   ]);
 }
 
-/** The regions that are not known to have this region's cluster version. */
+/** The regions that replicate with this one, and are not known to have its cluster version. */
 function behindIn({ regions, clusterVersion }: UpgradeStatus): string[] {
-  return regions.flatMap((one) => (one.state === 'evicted' || one.clusterVersion === clusterVersion ? [] : one.region));
+  return regions.flatMap((one) =>
+    one.state === 'evicted' || one.rejection !== null || one.clusterVersion === clusterVersion ? [] : one.region,
+  );
 }
 
 function summaryOf(status: UpgradeStatus): string {
@@ -164,12 +216,12 @@ function stateLines(status: UpgradeStatus): string[] {
     }
     case 'starting':
       return [
-        `${version}. This region is new, and finalizes by itself once it has reached all other regions.`,
+        `${version}. This region is new, and learns its cluster's version once it has reached all other regions.`,
         ...listed,
       ];
     case 'waiting':
       return obstacles.length === 0
         ? [`${version}, and all nodes run ${status.release}. To complete the upgrade, run: skerry upgrade finalize`]
-        : [`${version}. The upgrade cannot be finalized yet:`, ...listed];
+        : [`${version}. The upgrade cannot be finalized yet:`, ...listed, remedy];
   }
 }

@@ -75,6 +75,8 @@ export async function downgrade(config: ServerConfig, options: RunServerOptions)
     );
     return 1;
   }
+  if (config.clusterVersion === '0.3')
+    terminal.err('Remove the setting clusterVersion before you start an earlier version, which does not know it.\n');
   if (outcome.kind === 'converted')
     terminal.out(`${directory} has format ${formatWithoutJournal} and is ready for version 0.3, 0.2 or 0.1\n`);
   else if (outcome.obstacles.length === 0)

@@ -35,7 +35,7 @@ const [previous, current] = [releaseText(previousRelease), releaseText(currentRe
 /** Why two regions do not replicate. The other side gets the text as a WebSocket close reason, which leaves 105 bytes. */
 export const rejections: Readonly<Record<'oldRegion' | 'olderCluster', string>> = {
   oldRegion: `the cluster version is ${current}, and the region has a node of ${previous}: upgrade all of its nodes to ${current}`,
-  olderCluster: `a new ${current} region cannot join an older cluster: create it with the setting clusterVersion=${previous}`,
+  olderCluster: `a new region cannot join an older cluster: finalize that, or recreate the region with clusterVersion=${previous}`,
 };
 
 const silent: RegionVersion = {

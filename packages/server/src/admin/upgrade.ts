@@ -9,12 +9,21 @@ export function rejectionWarning(region: string, detail: string): Warning {
   return { what: `Replication with ${region} is stopped: ${detail}.`, todo: 'See docs/upgrading.md.' };
 }
 
+export function peerWarning({ node, detail }: { readonly node: string; readonly detail: string }): Warning {
+  return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };
+}
+
 /** What `skerry status` and the console show about an upgrade that is not complete. */
-export function upgradeWarnings(status: UpgradeStatus | null): Warning[] {
+export function upgradeWarnings(status: UpgradeStatus | null, configuredVersion: string): Warning[] {
   if (status === null) return [];
   const rejected = status.regions.flatMap(({ region, rejection }) =>
     rejection === null ? [] : rejectionWarning(region, rejection),
   );
+  if (configuredVersion < status.clusterVersion)
+    rejected.push({
+      what: `The setting clusterVersion has no effect, because the region is finalized at ${status.clusterVersion}.`,
+      todo: 'Remove the setting.',
+    });
   if (status.state !== 'waiting') return rejected;
   const waiting = {
     what: `The upgrade to ${status.release} waits to be finalized.`,

@@ -53,7 +53,7 @@ export class PeerMesh {
   #note = '';
   readonly #refusals = new Map<string, number>();
   /** The last refusal logged, by peer. */
-  readonly #noted = new Map<string, string>();
+  readonly #noted = new Map<string, PeerRefusal>();
   /** Nodes that were rejected because their data directory has changed. */
   readonly #strangers = new Set<NodeId>();
   readonly #counters: PeerCounters = { messagesDropped: 0, bytesSent: 0, bytesReceived: 0 };
@@ -167,6 +167,13 @@ export class PeerMesh {
       peer_sent_bytes_total: this.#counters.bytesSent,
       peer_received_bytes_total: this.#counters.bytesReceived,
     };
+  }
+
+  /** The members whose last handshake failed because of their release or this node's. */
+  versionRefusals(): { readonly node: string; readonly detail: string }[] {
+    return [...this.#noted].flatMap(([node, { code, detail }]) =>
+      code === 'PROTOCOL_VERSION' && this.#dialers.has(node as NodeId) ? { node, detail } : [],
+    );
   }
 
   /** Handshakes refused, by code. */
@@ -340,8 +347,8 @@ export class PeerMesh {
     // Only known names are remembered, so that invented ones cannot fill the log.
     const who = dialled ?? (node !== undefined && this.#dialers.has(node) ? node : 'unknown');
     // Dialing repeats twice a second, so each refusal is logged once.
-    if (this.#noted.get(who) === detail) return;
-    this.#noted.set(who, detail);
+    if (this.#noted.get(who)?.detail === detail) return;
+    this.#noted.set(who, { code, detail });
     this.#options.log.warn({ peer: who, code, detail }, 'cannot connect to a peer: the handshake was rejected');
   }
 }

@@ -54,6 +54,7 @@ test('a 0.1 node that is dialled is told the whole reason each time, and is logg
   await until('three attempts or a link', () => reasons.length >= 3 || node.events.length > 0);
   expect([...new Set(reasons)]).toEqual([`PROTOCOL_VERSION: ${detail}`]);
   expect([node.events, lines]).toEqual([[], [expect.stringMatching(/"peer":"b".*runs version 0\.1/)]]);
+  expect(node.mesh.versionRefusals()).toEqual([{ node: 'b', detail }]);
 });
 
 test('a node with an empty data directory does not form a region with a 0.1 node', async () => {

@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { endpointOf, skerry, startRegion } from './in-process.ts';
+
+const names = ['a', 'b', 'c'];
+
+test('an upgrade is reported, refused while a node is down, and finalized', async () => {
+  const region = await startRegion(names, { clusterVersion: '0.3' });
+  const run = (line: string) => skerry(endpointOf(region, 'a'), line.split(' '));
+  await expect
+    .poll(async () => (await run('upgrade status')).out)
+    .toMatch(/c +0\.4\n\n.* is 0\.3, .*skerry upgrade finalize\n$/);
+  expect((await run('status')).err).toContain('The upgrade to 0.4 waits to be finalized');
+  await region.kill('c');
+  expect(await run('upgrade finalize --timeout 500')).toMatchObject({ code: 3 });
+  expect(await run('upgrade finalize')).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/UPGRADE_FIRST: nothing was finalized: .*node c of \S+ is unreachable/),
+  });
+  await region.startNode('c', { bootstrap: names });
+  await region.untilReady('c');
+  const { code, out } = await run('upgrade finalize -o json');
+  expect([code, JSON.parse(out)]).toMatchObject([0, { state: 'finalized', clusterVersion: '0.4', obstacles: [] }]);
+  expect((await run('status')).err).toMatch(/^(?![^]*waits to be)[^]*clusterVersion has no effect/);
+});
+
+test('kv history shows the message of a value whose history is trimmed, and --since lists what remains', async () => {
+  const region = await startRegion(['a'], { partitions: 1, limits: { historyAgeMs: 1_000 } });
+  const run = (line: string) => skerry(endpointOf(region, 'a'), line.split(' '));
+  await run('upgrade finalize');
+  await run('kv set old v -m why');
+  const isTrimmed = async (): Promise<boolean> => {
+    await run(`kv set clock ${Math.random()}`);
+    return (await run('kv history old -o json')).out.includes('"baseline":true');
+  };
+  await expect.poll(isTrimmed, { timeout: 30_000, interval: 200 }).toBe(true);
+  expect((await run('kv history old')).out).toMatch(/ why +v\n$/);
+  expect(await run('kv history old --since 2h')).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('why'),
+    err: expect.stringContaining('Warning: changes before'),
+  });
+});
