@@ -149,7 +149,10 @@ function checkSource({ system, world }: Place, entry: HistoryEntry, report: Repo
   // A lease or another type of value deletes a register without a client's request.
   if (author === null && entry.deleted) return;
   if (mayLackAuthor && region === null) return;
-  const authors = system.worlds.find((one) => one.region === region)?.writers?.authorsOf(key, value) ?? new Set();
+  // An exchange brings the author with the value, and the writer's region only if the exchange is completed.
+  const isUnplaced = region === null && world.writers?.hasExchanged === true;
+  const origins = system.worlds.filter((one) => isUnplaced || one.region === region);
+  const authors = new Set(origins.flatMap(({ writers }) => [...(writers?.authorsOf(key, value) ?? [])]));
   if (region !== world.region && author !== null) system.sometimes.saw('author replicated');
   if (!authors.has(author) && !(mayLackAuthor && authors.size > 0))
     report(

@@ -4,7 +4,7 @@ import type { Machine } from '../machine.ts';
 
 /** The writes that one region's nodes received, which the history must attribute to them. */
 export class Writers {
-  /** Some node of the region has exchanged state with another region, which brings values without authors or purges. */
+  /** Some node of the region has exchanged state with another region, which brings values without authors before the finalization, and may miss purges. */
   hasExchanged = false;
   /** By key: the highest version below which a purge was acknowledged, or '' if none was. */
   readonly purges: Map<string, string> = new Map();
