@@ -1,4 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
 
@@ -11,7 +14,25 @@ export const scaling: readonly string[] = ['autoscaling.enabled=true', 'replicat
 
 /** What the release `north` consists of, by kind. Throws what helm says against the values. */
 export function render(values: readonly string[], kubeVersion = '1.35.0'): Readonly<Record<string, unknown>> {
-  const args = ['template', 'north', chart, '--namespace', 'shop', '--kube-version', kubeVersion];
+  return renderFrom(chart, values, kubeVersion);
+}
+
+/** The install notes. `helm template` omits them, so a copy of the chart renders them into an object. */
+export function notes(values: readonly string[]): string {
+  const copy = mkdtempSync(join(tmpdir(), 'skerry-chart-'));
+  try {
+    cpSync(chart, copy, { recursive: true });
+    const source = readFileSync(join(chart, 'templates/NOTES.txt'), 'utf8');
+    const object = 'kind: Notes\ntext: {{ include "notes" . | toJson }}\n';
+    writeFileSync(join(copy, 'templates/notes.yaml'), `{{ define "notes" }}${source}{{ end }}\n${object}`);
+    return (renderFrom(copy, values, '1.35.0')['Notes'] as { text: string }).text;
+  } finally {
+    rmSync(copy, { recursive: true });
+  }
+}
+
+function renderFrom(path: string, values: readonly string[], kubeVersion: string): Readonly<Record<string, unknown>> {
+  const args = ['template', 'north', path, '--namespace', 'shop', '--kube-version', kubeVersion];
   const text = execFileSync('helm', [...args, ...values.flatMap((value) => ['--set', value])], {
     encoding: 'utf8',
     stdio: 'pipe',
