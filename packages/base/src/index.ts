@@ -41,6 +41,7 @@ export {
   withoutMark,
   writeAscii,
 } from './text.ts';
+export { headerToken, metadataToken, subprotocolToken, tokenReadings } from './token-text.ts';
 export { Fifo } from './fifo.ts';
 export { crc32, hashText } from './hash.ts';
 export { Latencies, Latency } from './latency.ts';

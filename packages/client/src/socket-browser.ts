@@ -1,3 +1,4 @@
+import { subprotocolToken } from '@skerry/base';
 import type { OpenSocket, Socket, SocketListener, SocketOptions } from './host.ts';
 
 /** The global WebSocket of a browser, which has certificates of its own. */
@@ -5,7 +6,7 @@ export function socketOpener({ tls, accessToken }: SocketOptions = {}): OpenSock
   if (tls !== undefined)
     throw new TypeError('tls: this option is available only in Node.js; a browser uses its own certificate store');
   // A page can set no header; so the token is offered as a protocol behind the one that is taken.
-  const protocols = accessToken === undefined ? [] : ['skerry', `skerry.token.${accessToken}`];
+  const protocols = accessToken === undefined ? [] : ['skerry', `skerry.token.${subprotocolToken(accessToken)}`];
   return (url, listener) => openSocket(url, protocols, listener);
 }
 

@@ -1,3 +1,4 @@
+import { headerToken } from '@skerry/base';
 import { dial, dialFailure, refusalHeader } from '@skerry/sockets';
 import type { OpenSocket, Socket, SocketListener, SocketOptions } from './host.ts';
 
@@ -32,7 +33,7 @@ function openSocket(
     skipUTF8Validation: true,
     tls,
     // Nodes that know of no tokens leave it unread.
-    headers: accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` },
+    headers: accessToken === undefined ? {} : { authorization: `Bearer ${headerToken(accessToken)}` },
   });
   let failure = '';
   let transport: { readonly bytesRead: number } | null = null;

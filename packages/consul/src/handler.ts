@@ -85,7 +85,7 @@ export class Handler {
 
 /** The order of precedence is Consul's. */
 function tokenOf({ headers }: IncomingMessage, query: URLSearchParams): string | null {
-  const bearer = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];
+  const bearer = /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1];
   return query.get('token') || String(headers['x-consul-token'] ?? '') || (bearer ?? null);
 }
 

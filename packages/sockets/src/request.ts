@@ -1,5 +1,6 @@
 import { request as secureRequest } from 'node:https';
 import { Readable } from 'node:stream';
+import { headerToken } from '@skerry/base';
 import { tlsOptionsOf, type CallerTls } from './dial.ts';
 import { tlsFailure } from './failure.ts';
 
@@ -18,7 +19,7 @@ export function request(url: string | URL, { tls, accessToken, ...given }: Reque
   const options =
     accessToken === undefined
       ? given
-      : { ...given, headers: { ...given.headers, authorization: `Bearer ${accessToken}` } };
+      : { ...given, headers: { ...given.headers, authorization: `Bearer ${headerToken(accessToken)}` } };
   if (new URL(url).protocol !== 'https:') return fetch(url, options);
   return new Promise((resolve, reject) => {
     const { body, ...rest } = options;

@@ -64,10 +64,7 @@ async function tokenFrom(source: AccessTokenSource): Promise<string> {
 /** The token as it is sent. Files and command output usually add a newline, which is never part of a token. */
 export function cleanToken(token: string): string {
   const trimmed = token.trim();
-  const at = trimmed.search(/[^\t\x20-\x7e\x80-\xff]/);
-  if (at >= 0)
-    throw new TypeError(
-      `accessToken: character ${at + 1} is a line break or another character that no token contains; pass only the token`,
-    );
+  const at = trimmed.search(/[\r\n]/);
+  if (at >= 0) throw new TypeError(`accessToken: character ${at + 1} is a line break; pass only the token`);
   return trimmed;
 }

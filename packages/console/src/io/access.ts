@@ -17,7 +17,7 @@ export function takeToken(token: string): void {
 export const access = {
   async request(url: URL, init: RequestInit): Promise<Response> {
     const token = sessionStorage.getItem(place);
-    const shown = token === null ? {} : { authorization: `Bearer ${token}` };
+    const shown = token === null ? {} : { authorization: `Bearer ${asUtf8Bytes(token)}` };
     const response = await fetch(url, { ...init, headers: { ...(init.headers as Record<string, string>), ...shown } });
     if (response.status === 401) tokenState.set('wanted');
     return response;
@@ -27,6 +27,11 @@ export const access = {
     return connect({ ...options, ...(accessToken === null ? {} : { accessToken }) });
   },
 };
+
+/** A header holds bytes, so `fetch` rejects characters beyond Latin-1. */
+function asUtf8Bytes(text: string): string {
+  return String.fromCharCode(...new TextEncoder().encode(text));
+}
 
 /** Resolves a path against the page's address, which may be below a proxy's path. */
 export function pageUrl(path: string): URL {

@@ -1,3 +1,4 @@
+import { metadataToken } from '@skerry/base';
 import { knownError, refusal } from '../errors.ts';
 import type {
   AlarmRequest,
@@ -97,7 +98,7 @@ export function authenticate(call: UnaryCall<AuthenticateRequest, AuthenticateRe
     revisionProbe(false),
     (_, answer: AnswerOf<'range' | 'error'>) => {
       if (answer.kind === 'error') throw knownError('authenticationFailed', answer.detail);
-      call.respond({ header: member.header(answer.summary?.revision ?? 0), token: request.password });
+      call.respond({ header: member.header(answer.summary?.revision ?? 0), token: metadataToken(request.password) });
     },
     'UNAUTHENTICATED',
   );

@@ -9,7 +9,7 @@ const protocolPrefix = 'skerry.token.';
 
 /** The token that a request or the upgrade to a WebSocket brings; null: none. */
 export function tokenOf(headers: IncomingHttpHeaders): string | null {
-  const [, bearer] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
+  const [, bearer] = /^Bearer +(.+)$/i.exec(headers.authorization ?? '') ?? [];
   if (bearer !== undefined) return bearer;
   const offered = String(headers['sec-websocket-protocol'] ?? '').split(',');
   const found = offered.map((name) => name.trim()).find((name) => name.startsWith(protocolPrefix));

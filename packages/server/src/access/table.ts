@@ -1,3 +1,4 @@
+import { tokenReadings } from '@skerry/base';
 import type { WatchEvent } from '@skerry/replica';
 import { largestLimit, Meter, type RateLimit } from './rate-limit.ts';
 import {
@@ -154,7 +155,8 @@ export class AccessTable {
   }
 
   #isBootstrap(text: string | null): boolean {
-    return text !== null && this.#bootstrapHash !== null && isSameHash(hashOf(text), this.#bootstrapHash);
+    const hash = this.#bootstrapHash;
+    return text !== null && hash !== null && tokenReadings(text).some((token) => isSameHash(hashOf(token), hash));
   }
 
   #standingOf(given: ReturnType<typeof parseToken>, isGiven: boolean): Standing {

@@ -25,6 +25,8 @@ export function settingWarnings({
     warnings.push(
       'bootstrapToken looks like an unexpanded variable, so anyone who guesses that text is an administrator; set SKERRY_BOOTSTRAP_TOKEN to a random secret instead',
     );
+  if (/[\r\n]/.test(bootstrapToken ?? ''))
+    warnings.push('bootstrapToken has several lines, so the CLI and the client reject it; use a token of one line');
   return warnings;
 }
 
