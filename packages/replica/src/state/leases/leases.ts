@@ -3,6 +3,7 @@ import { ByteReader, ByteWriter, compareText } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { count, decoded, encoded, oneOf, optional, record, text, type Fields } from '../record.ts';
+import { FirstKeys } from './first-keys.ts';
 import { LockDelays } from './lock-delays.ts';
 
 /** Begins the name of a leader's note (`writes/lease-ends.ts`); no client may name a lease so. */
@@ -10,6 +11,9 @@ export const noteMark = '~';
 
 /** Begins the keys that Skerry itself stores. */
 const systemPrefix = '\u0000skerry/';
+
+/** A lease with fewer keys ends in one step, so its keys are not cached. */
+const cachedKeysMin = 64;
 
 export interface Lease {
   /** 0: the lease is over, and only its keys remain to be ended. */
@@ -56,6 +60,8 @@ export class Leases {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #owns: (key: string) => boolean;
+  /** Of the large leases that are being ended. The cache changes no result. */
+  readonly #firstKeys: Map<string, FirstKeys> = new Map();
   /** No lease ends before this cluster time; found again after it has passed. */
   #nextExpiryMs: number | null = null;
   #sessionIndex: number;
@@ -116,15 +122,27 @@ export class Leases {
 
   attach(lease: string, key: string): void {
     this.#store.defer(this.#keys.leaseKey(lease, key), new Uint8Array(0));
+    if (this.#owns(key)) this.#firstKeys.get(lease)?.attached(key);
   }
 
   detach(lease: string, key: string): void {
     this.#store.deferDelete(this.#keys.leaseKey(lease, key));
+    this.#firstKeys.get(lease)?.detached(key);
+  }
+
+  hasKey(lease: string, key: string): boolean {
+    return this.#owns(key) && this.#store.get(this.#keys.leaseKey(lease, key)) !== undefined;
   }
 
   /** At most `limit` of them, and only those under `prefix`. */
   keysOf(lease: string, limit: number = Number.POSITIVE_INFINITY, prefix = ''): string[] {
-    return this.#keysBetween(lease, { from: prefix, to: prefixEnd(prefix) }, limit);
+    if (prefix !== '') return this.#keysBetween(lease, { from: prefix, to: prefixEnd(prefix) }, limit);
+    const scan = (from: string, most: number): string[] => this.#keysBetween(lease, { from, to: null }, most);
+    const cached = this.#firstKeys.get(lease);
+    if (cached !== undefined) return cached.take(limit, scan);
+    const keys = scan('', limit);
+    if (keys.length === limit && limit >= cachedKeysMin) this.#firstKeys.set(lease, new FirstKeys(keys));
+    return keys;
   }
 
   /** At most `limit` of its keys under `prefix`, beginning at `from`, without the system's own. */
@@ -184,6 +202,7 @@ export class Leases {
 
   /** Removes the lease itself; the caller deletes its keys first. */
   remove(lease: string): void {
+    this.#firstKeys.delete(lease);
     const old = this.find(lease);
     if (old === null) return;
     this.#store.deferDelete(this.#keys.leaseExpiry(old.expiresMs, lease));

@@ -29,6 +29,10 @@ export class Locks {
     }
   }
 
+  keys(): Iterable<string> {
+    return this.#byKey.keys();
+  }
+
   isWritten(key: string): boolean {
     return (this.#byKey.get(key)?.writers ?? 0) > 0;
   }

@@ -102,6 +102,11 @@ export class Spanning {
     return this.#held.keepsOut(wanted) || this.#waitedFor.keepsOut(wanted);
   }
 
+  /** The keys that are held or waited for. A write of any of them is kept out. */
+  lockedKeys(): string[] {
+    return [...this.#held.keys(), ...this.#waitedFor.keys()];
+  }
+
   /** The transactions that may be about to change a key that `isMeant`. */
   writersOf(isMeant: (key: string) => boolean): string[] {
     return Array.from(this.prepared).flatMap(

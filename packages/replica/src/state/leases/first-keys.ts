@@ -1,0 +1,49 @@
+import { compareText } from '@skerry/base';
+import { lowerBound } from '../../store/ordered-map.ts';
+
+/** Reads at most `limit` of a lease's keys from storage, in order, beginning at `from`. */
+export type ScanKeys = (from: string, limit: number) => string[];
+
+/** More than the steps of ending a lease look at. */
+const keptMax = 1_024;
+
+/**
+ * Caches the first keys of a large lease. The lease ends in steps, each of which deletes some of its first keys. Storage keeps deleted
+ * records until its next checkpoint, so a scan from the start would pass all keys of the earlier steps again.
+ */
+export class FirstKeys {
+  /** All keys of the lease that sort before `#next`, in order. */
+  readonly #keys: string[];
+  #next: string;
+
+  /** `keys` are the lease's first keys, and at least one. */
+  constructor(keys: readonly string[]) {
+    this.#keys = [...keys];
+    this.#next = `${keys.at(-1)}\0`;
+  }
+
+  take(limit: number, scan: ScanKeys): string[] {
+    const more = scan(this.#next, limit - this.#keys.length);
+    for (const key of more) this.#keys.push(key);
+    if (more.length > 0) this.#next = `${more.at(-1)}\0`;
+    const first = this.#keys.slice(0, limit);
+    this.#shorten();
+    return first;
+  }
+
+  attached(key: string): void {
+    const at = lowerBound(this.#keys, key);
+    if (compareText(key, this.#next) >= 0 || this.#keys[at] === key) return;
+    this.#keys.splice(at, 0, key);
+    this.#shorten();
+  }
+
+  detached(key: string): void {
+    const at = lowerBound(this.#keys, key);
+    if (this.#keys[at] === key) this.#keys.splice(at, 1);
+  }
+
+  #shorten(): void {
+    if (this.#keys.length > keptMax) this.#next = this.#keys.splice(keptMax)[0] as string;
+  }
+}
