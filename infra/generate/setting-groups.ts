@@ -42,6 +42,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     historyAgeMs: 'How long a change stays in the history.',
     historyBytesMax:
       'Size limit of the history, divided equally among the partitions. The oldest changes are dropped first.',
+    idempotencyBytesMax: 'Size of the stored results at which a node refuses writes with a new `Idempotency-Key`.',
     receiptCountMax: 'Number of recent receipts retained per partition.',
     snapshotChunkBytes: 'Chunk size for sending snapshots. Also limits watch pages, to 256 KiB at most.',
     watchersMax: 'Maximum watches per node.',

@@ -1,6 +1,13 @@
 import { assertPresent, type PartitionId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
-import { ticketText, type Answer, type ClientRequest, type ReplicaErrorCode, type WriteOperation } from '@skerry/api';
+import {
+  ticketText,
+  type Answer,
+  type ClientRequest,
+  type Idempotency,
+  type ReplicaErrorCode,
+  type WriteOperation,
+} from '@skerry/api';
 import type { Admin } from '../admin/admin.ts';
 import type { Growth } from '../admin/growth.ts';
 import { switchHistory } from '../admin/history-switch.ts';
@@ -232,6 +239,8 @@ export class ServeStage {
     const id = first.regionState.wantsHistory ? withNote(request.id, request) : request.id;
     const keys = keysOf(operation);
     const partition = this.#servingKey(open, assertPresent(keys[0], 'a write names a key'));
+    const full = id.idempotency === undefined || id.retry ? null : this.#refusalOfNewKey(partition, id.idempotency);
+    if (full !== null) return full;
     if (isLocalWrite(operation)) {
       this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, asking: open.asking() });
       return null;
@@ -250,6 +259,16 @@ export class ServeStage {
     const asker = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
     partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, asker });
     return null;
+  }
+
+  /** Records are never dropped early, because a retry would then be applied again. A `mark` records writes that have already happened. */
+  #refusalOfNewKey({ state, pending }: Partition, idempotency: Idempotency): Refusal | null {
+    const { idempotencyBytesMax } = this.#turn.options.limits;
+    const bytes = this.#parts.partitions.reduce((sum, one) => sum + one.state.idempotency.bytes, 0);
+    if (bytes < idempotencyBytesMax || idempotency.mode === 'mark') return null;
+    if (state.idempotency.has(idempotency) || pending.findAttempt(idempotency) !== null) return null;
+    const detail = `the stored results of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
+    return { code: 'OVERLOADED', detail };
   }
 
   #ticketOf(open: OpenRequest): string {

@@ -1,9 +1,9 @@
 import type { Answer, Idempotency, Operation } from '@skerry/api';
-import { randomChance, randomInt, randomPick, SeededRandom } from '@skerry/base';
+import { crc32, randomChance, randomInt, randomPick, SeededRandom, utf8Encode } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
 import { k0, k1, put, region, txn } from '../testing/spanning.ts';
 import { filled, goes, isSplit, split, stays } from '../testing/splits.ts';
-import { get, set, swap, valueOf, World } from '../testing/world.ts';
+import { get, set, swap, valueOf, World, type WorldOptions } from '../testing/world.ts';
 
 const reused = { kind: 'error', code: 'IDEMPOTENCY_KEY_REUSED' };
 let attempts = 0;
@@ -112,6 +112,101 @@ describe('a consistent write with an idempotency key', () => {
     attempt(world, 'n1', add('c'), { mode: 'mark' });
     expect(attempt(world, 'n2', add('c'), { mode: 'lookup' })).toMatchObject({ outcome: 'applied' });
     expect(total(world, 'n1', 'c')).toBeNull();
+  });
+});
+
+describe('the stored results', () => {
+  const large = 'x'.repeat(400_000);
+  const full = { kind: 'error', code: 'OVERLOADED', detail: expect.stringContaining('limits.idempotencyBytesMax') };
+  const failing: Operation = {
+    kind: 'txn',
+    compares: [{ kind: 'value', key: goes, equals: null }],
+    then: [put(goes, 'new')],
+    otherwise: [{ kind: 'get', key: goes }],
+  };
+
+  function withValue(value: string, options: WorldOptions = {}): World {
+    const world = new World({ nodeCount: 1, ...options });
+    world.awaitLeader();
+    world.run(1_500);
+    world.settle(world.call('n1', set(goes, value)));
+    return world;
+  }
+
+  /** Compares long texts without printing them. */
+  function shown(answer: Answer): object {
+    const [first = expect.unreachable()] =
+      answer.kind === 'txn' ? answer.results : answer.kind === 'key' ? [answer] : [];
+    return { ...answer, results: undefined, version: first.version, value: first.value && crc32(first.value) };
+  }
+
+  function storedBytes(world: World): number {
+    return world.replica('n1').partitionsForTests.reduce((sum, { state: { store, keys } }) => {
+      const records = [...store.scan({ from: `${keys.from}I`, to: `${keys.from}K` })];
+      return records.reduce((bytes, { key, value }) => bytes + key.length + value.length, sum);
+    }, 0);
+  }
+
+  test.each([
+    ['swaps', swap(goes, 'new', 'other')],
+    ['transactions', failing],
+  ])('of refused %s share an unchanged value, until the last one expires', (_, operation) => {
+    const world = withValue(large);
+    const first = shown(attempt(world, 'n1', operation, { keepMs: 2_000 }));
+    for (let i = 0; i < 10; i++) attempt(world, 'n1', operation, { name: `w${i}`, keepMs: 8_000 });
+    expect(storedBytes(world)).toBeLessThan(large.length + 5_000);
+    world.settle(world.call('n1', set(goes, 'y'.repeat(large.length))));
+    const second = shown(attempt(world, 'n1', operation, { name: 'second', keepMs: 8_000 }));
+    expect(second).not.toEqual(first);
+    split(world, 2);
+    world.until(() => isSplit(world, 2));
+    world.run(3_000);
+    world.crash('n1');
+    world.start('n1');
+    expect(shown(attempt(world, 'n1', operation, { name: 'w9' }))).toEqual(first);
+    expect(shown(attempt(world, 'n1', operation, { name: 'second' }))).toEqual(second);
+    world.run(8_000);
+    expect(storedBytes(world)).toBe(0);
+  });
+
+  test('keep two values apart that have the same length and checksum', () => {
+    const values = ['plumless', 'buckeroo'].map((word) => word + 'x'.repeat(2_000));
+    const world = withValue('');
+    const refusals = values.map((value, i) => {
+      world.settle(world.call('n1', set(goes, value)));
+      return attempt(world, 'n1', swap(goes, 'new', 'other'), { name: `w${i}` });
+    });
+    expect(shown(refusals[0] as Answer)).toMatchObject({ value: crc32(utf8Encode(values[1] as string)) });
+    expect(values.map((_, i) => valueOf(attempt(world, 'n1', swap(goes, 'new', 'other'), { name: `w${i}` })))).toEqual(
+      values,
+    );
+  });
+
+  test('keep the form of 0.3 until the cluster is finalized, and stay readable afterwards', () => {
+    const world = withValue(large, { keepsPreviousVersion: true });
+    const refuse = (name: string): object => shown(attempt(world, 'n1', swap(goes, 'new', 'other'), { name }));
+    const [first] = ['a', 'b'].map(refuse);
+    const { store, keys } = world.replica('n1').partitionsForTests[0]?.state ?? expect.unreachable();
+    const sizes = Array.from(store.scan({ from: `${keys.from}I`, to: `${keys.from}K` }), ({ value }) => value.length);
+    expect(sizes.map((size) => Math.ceil(size / 1_000))).toEqual([401, 401, 0, 0]);
+    world.settle(world.call('n1', { kind: 'finalizeUpgrade' }));
+    world.settle(world.call('n1', set(goes, 'other')));
+    expect(refuse('a')).toEqual(first);
+  });
+
+  test('refuse new writes with a key at their limit, and none is dropped before its time', () => {
+    const world = withValue(large, { limits: { idempotencyBytesMax: 300_000 } });
+    const refuse = (): object => shown(attempt(world, 'n1', swap(goes, 'new', 'other'), { keepMs: 3_000 }));
+    const first = refuse();
+    for (const consistent of [true, false])
+      expect(attempt(world, 'n1', add('c', consistent), { name: 'b' })).toMatchObject(full);
+    // A request of several steps is refused before its first step, and never after its last.
+    expect(attempt(world, 'n1', add('c'), { name: 'b', mode: 'lookup' })).toMatchObject(full);
+    expect(attempt(world, 'n1', add('c'), { name: 'c', mode: 'mark' })).toMatchObject({ outcome: 'applied' });
+    expect(world.settle(world.call('n1', set(goes, 'other')))).toMatchObject({ outcome: 'applied' });
+    expect(refuse()).toEqual(first);
+    world.run(5_000);
+    expect(attempt(world, 'n1', add('c'), { name: 'b' })).toMatchObject({ view: { total: '1' } });
   });
 });
 

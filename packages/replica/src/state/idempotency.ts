@@ -2,9 +2,12 @@ import type { Idempotency } from '@skerry/api';
 import type { Dot, Operation } from '@skerry/crdt';
 import { hex, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
+import { isFinalized } from './cluster-version.ts';
 import type { StateHeader } from './header.ts';
-import { decoded, dot, encoded, optional, record, text } from './record.ts';
+import { count, decoded, dot, encoded, list, optional, record, text, type Field } from './record.ts';
 import { resultLayout, type CommandResult } from './result.ts';
+import { SharedValues } from './shared-values.ts';
+import { tagged } from './tagged.ts';
 
 /** The first attempt of a write that had an idempotency key. */
 export interface FirstAttempt {
@@ -14,7 +17,30 @@ export interface FirstAttempt {
   readonly dot: Dot | null;
 }
 
-const layout = record<FirstAttempt>({ fingerprint: text, dot: optional(dot), result: resultLayout });
+/** For each value of a result, in order: the name of the shared value that stands for it, or null if the result has it. */
+type SharedNames = readonly (string | null)[];
+
+interface StoredAttempt extends FirstAttempt {
+  readonly shared?: SharedNames | undefined;
+}
+
+/** What the expiry of a record frees. Records from before the finalization have none, and do not count toward the limit. */
+interface Usage {
+  readonly bytes?: number | undefined;
+  readonly shared?: SharedNames | undefined;
+}
+
+const sharedNames = list(optional(text));
+const attemptLayout = record<FirstAttempt>({ fingerprint: text, dot: optional(dot), result: resultLayout });
+const attemptFields = tagged<Pick<StoredAttempt, 'shared'>>({ shared: [1, sharedNames] });
+const layout: Field<StoredAttempt> = {
+  write(w, attempt) {
+    attemptLayout.write(w, attempt);
+    if (attempt.shared !== undefined) attemptFields.write(w, attempt);
+  },
+  read: (r) => ({ ...attemptLayout.read(r), ...(r.remaining > 0 && attemptFields.read(r)) }),
+};
+const usageLayout = tagged<Usage>({ bytes: [1, count], shared: [2, sharedNames] });
 const timeDigits = 12;
 
 /** The result of a `lookup` that finds no earlier attempt. */
@@ -22,13 +48,17 @@ export const noEarlierAttempt: CommandResult = { kind: 'refused', value: null, s
 
 /**
  * The results of writes with idempotency keys, by name (`I/NAME`) and by expiry time (`J/TIME/NAME`). A name does not reveal its target
- * key, so both halves of a split keep all records until they expire.
+ * key, so both halves of a split keep all records until they expire. A small request can read a large value, so a finalized partition
+ * stores each such value once for all results that contain it.
  */
 export class IdempotencyRecords {
   readonly #store: StagedStore;
   readonly #header: StateHeader;
   readonly #byName: string;
   readonly #byExpiry: { readonly from: string; readonly to: string };
+  readonly #values: SharedValues;
+  readonly #bytesKey: string;
+  #bytes: number;
   /** No record expires before this cluster time; null if that is not known. */
   #nextExpiryMs: number | null = null;
 
@@ -37,10 +67,26 @@ export class IdempotencyRecords {
     this.#header = header;
     this.#byName = keys.range('I').from;
     this.#byExpiry = keys.range('J');
+    this.#values = new SharedValues(keys, store, (addedBytes) => this.#resize(addedBytes));
+    this.#bytesKey = keys.range('Ib').from;
+    this.#bytes = decoded(count, store.get(this.#bytesKey)) ?? 0;
+  }
+
+  /** The size of the records and their shared values. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  has({ name }: Idempotency): boolean {
+    return this.#store.get(this.#byName + name) !== undefined;
   }
 
   find({ name }: Idempotency): FirstAttempt | null {
-    return decoded(layout, this.#store.get(this.#byName + name));
+    const stored = decoded(layout, this.#store.get(this.#byName + name));
+    if (stored?.shared === undefined) return stored;
+    const { shared, result, ...attempt } = stored;
+    const restored = withValues(result, (value, at) => (shared[at] == null ? value : this.#values.read(shared[at])));
+    return { ...attempt, result: restored };
   }
 
   /** The result of a consistent attempt that must not be applied; null if it is the first one. */
@@ -67,8 +113,17 @@ export class IdempotencyRecords {
   add({ name, fingerprint, keepMs }: Idempotency, result: CommandResult, last: Dot | null): void {
     if (result.kind === 'error' || result.kind === 'notApplied' || 'isPassing' in result) return;
     const expiresMs = this.#header.clusterMs + keepMs;
-    this.#store.defer(this.#byName + name, encoded(layout, { fingerprint, result, dot: last }));
-    this.#store.defer(`${this.#expiryKey(expiresMs)}/${name}`, new Uint8Array(0));
+    const [key, expiryKey] = [this.#byName + name, `${this.#expiryKey(expiresMs)}/${name}`];
+    const isCounted = isFinalized(this.#header.clusterVersion);
+    const attempt: StoredAttempt = { fingerprint, dot: last, ...(isCounted ? this.#share(result) : { result }) };
+    const stored = encoded(layout, attempt);
+    const bytes = key.length + stored.length + expiryKey.length;
+    this.#store.defer(key, stored);
+    this.#store.defer(
+      expiryKey,
+      isCounted ? encoded(usageLayout, { bytes, shared: attempt.shared }) : new Uint8Array(0),
+    );
+    if (isCounted) this.#resize(bytes);
     if (this.#nextExpiryMs !== null) this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiresMs);
   }
 
@@ -87,16 +142,48 @@ export class IdempotencyRecords {
     const { clusterMs } = this.#header;
     if (!this.isAnyDue(clusterMs)) return;
     const { from } = this.#byExpiry;
-    for (const { key } of [...this.#store.scan({ from, to: this.#expiryKey(clusterMs + 1), limit })]) {
+    const due = Array.from(this.#store.scan({ from, to: this.#expiryKey(clusterMs + 1), limit }), ({ key, value }) => ({
+      key,
+      usage: value.length === 0 ? {} : decoded(usageLayout, value),
+    }));
+    for (const { key, usage } of due) {
+      for (const name of usage.shared ?? []) if (name !== null) this.#values.release(name);
+      if (usage.bytes !== undefined) this.#resize(-usage.bytes);
       this.#store.deferDelete(key);
       this.#store.deferDelete(this.#byName + key.slice(from.length + timeDigits + 1));
     }
     this.#nextExpiryMs = null;
   }
 
+  #share(result: CommandResult): Pick<StoredAttempt, 'result' | 'shared'> {
+    const shared: (string | null)[] = [];
+    const rest = withValues(result, (value) => {
+      const name = this.#values.retain(value);
+      shared.push(name);
+      return name === null ? value : null;
+    });
+    return shared.some((name) => name !== null) ? { result: rest, shared } : { result };
+  }
+
+  #resize(addedBytes: number): void {
+    this.#bytes += addedBytes;
+    if (this.#bytes === 0) this.#store.deferDelete(this.#bytesKey);
+    else this.#store.defer(this.#bytesKey, encoded(count, this.#bytes));
+  }
+
   #expiryKey(atMs: number): string {
     return this.#byExpiry.from + hex(atMs, timeDigits);
   }
+}
+
+/** Replaces the values of registers that a result contains, in order. */
+function withValues(
+  result: CommandResult,
+  replace: (value: Uint8Array | null, at: number) => Uint8Array | null,
+): CommandResult {
+  if (result.kind === 'refused') return { ...result, value: replace(result.value, 0) };
+  if (result.kind !== 'txn') return result;
+  return { ...result, results: result.results.map((one, at) => ({ ...one, value: replace(one.value, at) })) };
 }
 
 /**

@@ -176,6 +176,8 @@ export interface ReplicaLimits {
   /** How long changes stay in the history, and its size over all partitions. */
   readonly historyAgeMs: number;
   readonly historyBytesMax: number;
+  /** With this many bytes of results of idempotency keys, over all of its partitions, a node refuses writes with a new key. */
+  readonly idempotencyBytesMax: number;
   /** At least as many receipts are kept, in pages of 256. */
   readonly receiptCountMax: number;
   readonly snapshotChunkBytes: number;
@@ -225,6 +227,7 @@ export const defaultLimits: ReplicaLimits = {
   ledgerAgeMs: 30 * 24 * 3_600_000,
   historyAgeMs: 7 * 24 * 3_600_000,
   historyBytesMax: 256 * 1_024 * 1_024,
+  idempotencyBytesMax: 1_024 * 1_024 * 1_024,
   receiptCountMax: 100_000,
   snapshotChunkBytes: 256 * 1_024,
   watchersMax: 50_000,

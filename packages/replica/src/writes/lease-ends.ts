@@ -5,7 +5,7 @@ import { ownClient } from './own-client.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { sessionBirthMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
-import { touchOfLease } from '../state/transactions/locks.ts';
+import { lockOfLease, touchOfLease } from '../state/transactions/locks.ts';
 import { endsPerStepMax as stepMax } from '../state/leases/ending.ts';
 import { orderIn } from '../state/leases/lease-order.ts';
 import { noteMark } from '../state/leases/leases.ts';
@@ -203,7 +203,10 @@ export class LeaseEnds {
   /** A transaction holds one of its keys. The lease ends after that transaction. */
   #isLocked(lease: string): boolean {
     const { leases, spanning } = this.#partition.state;
-    return !spanning.isIdle && spanning.keepsOut(touchOfLease(leases, lease));
+    if (spanning.isIdle) return false;
+    if (leases.keysOf(lease, stepMax + 1).length <= stepMax) return spanning.keepsOut(touchOfLease(leases, lease));
+    // Every step asks, so the keys of a large lease are not listed.
+    return spanning.lockedKeys().some((key) => key === lockOfLease(lease) || leases.hasKey(lease, key));
   }
 
   #isKeyless(lease: string): boolean {
@@ -234,7 +237,7 @@ export class LeaseEnds {
   #mayApply({ client, sequence, idempotency }: CommandId): boolean {
     const { state } = this.#partition;
     const { header, sessions } = state;
-    if (idempotency !== undefined && state.idempotency.find(idempotency) !== null) return false;
+    if (idempotency !== undefined && state.idempotency.has(idempotency)) return false;
     const session = sessions.find(client);
     if (session === null) return sessionBirthMs(client) >= header.sessionHorizonMs;
     return !session.revived && !session.done.has(sequence) && sequence >= session.answeredBelow;
