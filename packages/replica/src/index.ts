@@ -39,6 +39,7 @@ export {
 } from './turn/replica-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export { answerQuery } from './reads/history-queries.ts';
+export type { Narrowed } from './reads/narrowed.ts';
 export { replayAll } from './state/history/replay.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';

@@ -119,7 +119,7 @@ export class Observer {
         if (value === null) continue;
         const letter = key.charAt(letterAt);
         if (letter === 'o') this.#sometimes.saw('conflict recorded');
-        if (letter === 'f')
+        if (letter === 'f' && !key.startsWith('f/p/', letterAt))
           this.#feed(machine, {
             partition: partitionOf(key),
             index: Number.parseInt(key.slice(letterAt + 2), 16),

@@ -1,11 +1,12 @@
 import type { Partition } from '../partition.ts';
 import type { Answer, ConflictEntry, ReadOperation } from '@skerry/api';
-import { conflictEntry, decodeConflict } from '../state/values/ledger.ts';
+import { conflictEntry, conflictKey, decodeConflict } from '../state/values/ledger.ts';
 import type { ConflictCount } from '../state/values/losers.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeConflicts, positionOf } from './merge.ts';
+import { isWithin, type Narrowed } from './narrowed.ts';
 
-type ConflictsOperation = Extract<ReadOperation, { kind: 'conflicts' }>;
+type ConflictsOperation = Extract<ReadOperation, { kind: 'conflicts' }> & Narrowed;
 
 const positionText = /^\d{1,5}:\d{1,15}$/;
 
@@ -31,21 +32,23 @@ export function countConflict(totals: Map<string, ConflictTotal>, conflict: Conf
 }
 
 /** Reads one page from the conflict ledgers of the partitions. */
-export function conflictsPage(partitions: readonly Partition[], { prefix, limit, before }: ConflictsOperation): Answer {
+export function conflictsPage(partitions: readonly Partition[], operation: ConflictsOperation): Answer {
+  const { limit, before } = operation;
   const parts = before?.split(',');
   if (parts?.every((part) => positionText.test(part)) === false)
     return errorAnswer('BAD_REQUEST', 'before must be a comma-separated list of PARTITION:NUMBER');
   const below = parts && new Map(parts.map(positionOf));
   const ledgers = partitions
     .filter(({ id }) => below?.has(id) !== false)
-    .map((partition) => readLedger(partition, prefix, below?.get(partition.id) ?? Number.MAX_SAFE_INTEGER));
+    .map((partition) => readLedger(partition, operation, below?.get(partition.id) ?? Number.MAX_SAFE_INTEGER));
   return mergeConflicts(ledgers, limit);
 }
 
-/** The partition's records under `prefix` whose number is less than `below`, newest first. */
-function* readLedger({ id, state }: Partition, prefix: string, below: number): Iterable<ConflictEntry> {
+/** The partition's matching records whose number is less than `below`, newest first. */
+function* readLedger({ id, state }: Partition, operation: ConflictsOperation, below: number): Iterable<ConflictEntry> {
   for (const { number, record } of state.conflictsBelow(below)) {
-    const conflict = decodeConflict(record);
-    if (conflict.key.startsWith(prefix)) yield conflictEntry(conflict, id, number);
+    const key = conflictKey(record);
+    if (key.startsWith(operation.prefix) && isWithin(key, operation))
+      yield conflictEntry(decodeConflict(record), id, number);
   }
 }

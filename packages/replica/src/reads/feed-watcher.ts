@@ -5,12 +5,13 @@ import { parentOf } from '../state/slice.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { formatCursor, withEpoch, type CursorPositions } from './cursors.ts';
+import { isWithin, type Narrowed } from './narrowed.ts';
 import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-events.ts';
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
 import { Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
 
-export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }>;
+export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
 /** Ends a watch that has sent a part of a state and would have to start over. */
 export const stateBroken: Answer = errorAnswer(
@@ -31,11 +32,13 @@ interface FeedStart extends WatchTarget {
 
 /**
  * A native watch. A cursor holds the applied index of each partition, so any node of the region can resume it. It replays the feed,
- * which needs no history. If the feed no longer has the changes since, the watcher sends the current state, marked `reset`.
+ * which needs no history. If the feed no longer has the changes since, or one of their values was purged, the watcher
+ * sends the current state, marked `reset`.
  */
 export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   readonly key: string;
   readonly prefix: boolean;
+  readonly within: Narrowed['within'];
   /** The partitions that it covers as a source of a `JoinedWatch`; null: all, for a client. */
   readonly scope: ReadonlySet<PartitionId> | null;
   /** The state that is being sent; null: it follows the changes. */
@@ -46,11 +49,12 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   /** Its cursor has positions in the halves of a split that this node has yet to apply. One index cannot stand for both, so it waits. */
   #awaitsSplit = false;
 
-  constructor(host: FeedHost, handle: RequestHandle, { key, prefix, scope, positions }: FeedStart) {
+  constructor(host: FeedHost, handle: RequestHandle, { key, prefix, within, scope, positions }: FeedStart) {
     super(handle);
     this.#host = host;
     this.key = key;
     this.prefix = prefix;
+    this.within = within;
     this.scope = scope;
     this.#positions = positions;
     // A watcher that lacks nothing gets the news from now on, however long its first page has to wait.
@@ -84,10 +88,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   nextPage(room: PageRoom): WatchPage | null {
     if (this.#awaitsSplit) return null;
     if (this.state !== null) return this.#statePage(this.state, room);
-    if (this.isReplaying) return this.#missedPage(room);
-    const batch = new EventBatch();
-    for (const { events } of this.takeNews()) for (const event of events) batch.add(event);
-    return this.#page(batch.events);
+    return this.isReplaying ? this.#missedPage(room) : this.#newsPage(room);
   }
 
   /**
@@ -170,8 +171,25 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     };
   }
 
-  #statePage(state: WatchState, room: PageRoom): WatchPage {
+  #newsPage(room: PageRoom): WatchPage | null {
+    const batch = new EventBatch();
+    for (const { events } of this.takeNews())
+      for (const event of events) {
+        if (!isWithin(event.change.key, this)) continue;
+        if (event.isPurged) return this.#statePage(this.beginReset(), room);
+        batch.add(event);
+      }
+    const page = this.#page(batch.events);
+    // An empty page would reveal that a hidden key has changed.
+    return this.within !== undefined && page.events.length === 0 && !this.isReportDue ? null : page;
+  }
+
+  #statePage(state: WatchState, room: PageRoom): WatchPage | null {
     const events = state.nextPage({ ...room });
+    if (events === null) {
+      this.#host.end(this, stateBroken);
+      return null;
+    }
     if (!state.isDone) return this.#page(events, 'more');
     this.#host.sendingState.delete(this);
     this.state = null;
@@ -181,7 +199,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   /** The next page of the changes that the watcher missed, each in order. */
-  #missedPage(whole: PageRoom): WatchPage {
+  #missedPage(whole: PageRoom): WatchPage | null {
     const batch = new EventBatch();
     const room = { ...whole };
     for (const partition of this.#sources()) {
@@ -191,6 +209,9 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       for (const { index, changes } of readFeed(partition, ranges, this)) {
         if (!hasRoom(room)) return this.#page(batch.events);
         for (const change of changes) {
+          // A purge from before a split is known to the partition that had the key then.
+          if (ranges.some(({ source }) => source.state.values.isPurged(change)))
+            return this.#statePage(this.beginReset(), whole);
           const event = batch.add(new PendingEvent(partition, change));
           room.events--;
           room.bytes -= event === null ? 0 : eventBytes(event);

@@ -17,6 +17,7 @@ import {
 } from './history-pages.ts';
 import { isoTime } from './iso-time.ts';
 import { pageBytesMax } from './merge.ts';
+import { isWithin, type Narrowed } from './narrowed.ts';
 
 /* One partition's response to a query of its history. */
 
@@ -181,11 +182,12 @@ function* changesOfKey(state: StateMachine, { key, sinceMs = 0 }: HistoryOperati
   }
 }
 
-function* changesOfPrefix(state: StateMachine, { key: prefix, sinceMs = 0 }: HistoryOperation, from: number): Entries {
+function* changesOfPrefix(state: StateMachine, operation: HistoryOperation & Narrowed, from: number): Entries {
+  const isListed = (key: string): boolean => key.startsWith(operation.key) && isWithin(key, operation);
   const reader = new HistoryReader(state);
   /** For each key that was listed, the version that its next entry wrote. */
   const versions: Map<string, Version | null> = new Map();
-  for (const changes of reader.changesDown(prefix, from, sinceMs)) {
+  for (const changes of reader.changesDown(isListed, from, operation.sinceMs ?? 0)) {
     for (const change of changes) {
       const { key, revision } = change;
       const known = versions.get(key);

@@ -15,6 +15,7 @@ import { withoutValue } from '../state/history/selection.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
+import { isWithin } from './narrowed.ts';
 import type { PageRoom } from './watch-state.ts';
 import { Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
 
@@ -100,11 +101,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
   }
 
   #isNew({ change: { key, revision } }: RevisionEvent): boolean {
-    return revision > this.#position && this.#isAllowed(key);
-  }
-
-  #isAllowed(key: string): boolean {
-    return this.operation.within?.some((prefix) => key.startsWith(prefix)) ?? true;
+    return revision > this.#position && isWithin(key, this.operation);
   }
 
   #replay(room: PageRoom): ChangesAnswer | null {
@@ -119,7 +116,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     replaying.add(this);
     const steps = (this.#steps ??= replayPage(state, {
       after: Math.max(this.#position, facts.oldestRevision),
-      isWatched: (key) => inInterval(key, this.operation) && this.#isAllowed(key),
+      isWatched: (key) => inInterval(key, this.operation) && isWithin(key, this.operation),
       withPrevious: this.operation.previous === true,
       room,
     }));

@@ -3,9 +3,10 @@ import { compareStamps, stampToText, valueStamp, type Value } from '@skerry/crdt
 import type { Partition } from '../partition.ts';
 import type { Change } from '../state/values/feed.ts';
 import { split, viewOf } from '../state/values/view.ts';
+import type { Narrowed } from './narrowed.ts';
 
 /** The keys that a watch covers. */
-export interface WatchTarget {
+export interface WatchTarget extends Narrowed {
   readonly key: string;
   readonly prefix: boolean;
 }
@@ -39,6 +40,10 @@ export class PendingEvent {
   constructor(partition: Partition, change: Change) {
     this.#partition = partition;
     this.change = change;
+  }
+
+  get isPurged(): boolean {
+    return this.#partition.state.values.isPurged(this.change);
   }
 
   /**

@@ -2,6 +2,7 @@ import { logIndex } from '@skerry/raft';
 import type { Partition } from '../partition.ts';
 import { decodeChanges, resolveChange, type Change } from '../state/values/feed.ts';
 import { parentOf } from '../state/slice.ts';
+import { isWithin } from './narrowed.ts';
 import { belongsTo, type WatchTarget } from './watch-events.ts';
 
 /** The log entries `first` to `last`, whose changes are in the feed of `source`. */
@@ -38,15 +39,17 @@ export function feedRanges(partitions: readonly Partition[], partition: Partitio
 export function* readFeed(
   partition: Partition,
   ranges: readonly FeedRange[],
-  { key, prefix }: WatchTarget,
+  target: WatchTarget,
 ): Iterable<{ readonly index: number; readonly changes: readonly Change[] }> {
+  const isWatched = ({ key }: { readonly key: string }): boolean =>
+    (target.prefix ? key.startsWith(target.key) : key === target.key) &&
+    isWithin(key, target) &&
+    belongsTo(partition, key);
   for (const { source, first, last } of ranges) {
     if (first > last) continue;
     const { keys } = source.state;
     for (const record of source.turn.store.scan({ from: keys.feed(first), to: keys.feed(last + 1) })) {
-      const changes = decodeChanges(record.value).filter(
-        (change) => (prefix ? change.key.startsWith(key) : change.key === key) && belongsTo(partition, change.key),
-      );
+      const changes = decodeChanges(record.value).filter(isWatched);
       if (changes.length === 0) continue;
       const index = Number.parseInt(record.key.slice(-12), 16);
       let data: Uint8Array | null = null;

@@ -1,9 +1,12 @@
 import { compareText } from '@skerry/base';
 import type { WatchEvent } from '@skerry/api';
+import { valueStamp, type Stamp } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import { userRange } from '../state/stored.ts';
+import type { ScannedRecord } from '../state/values/deleted-ranges.ts';
 import type { AppliedChange } from '../state/values/feed.ts';
 import type { CursorPositions } from './cursors.ts';
+import { isWithin } from './narrowed.ts';
 import { belongsTo, eventBytes, eventOf, eventOverheadBytes, type WatchTarget } from './watch-events.ts';
 
 /** How much more fits in a page. */
@@ -15,6 +18,8 @@ export interface PageRoom {
 /** What a key held before a change; `event` null: it did not exist. */
 interface Overwritten {
   readonly event: WatchEvent | null;
+  /** Of the event's value. Only an overwritten value has it, because a purge keeps the current one. */
+  readonly stamp?: Stamp | undefined;
   readonly bytes: number;
   users: number;
 }
@@ -28,7 +33,8 @@ export class OverwrittenValues {
     let value = this.#byChange.get(change);
     if (value === undefined) {
       const event = eventOf(change.key, change.before);
-      value = { event, bytes: event === null ? change.key.length : eventBytes(event), users: 0 };
+      const stamp = change.before === null ? undefined : valueStamp(change.before);
+      value = { event, stamp, bytes: event === null ? change.key.length : eventBytes(event), users: 0 };
       this.#byChange.set(change, value);
     }
     this.bytes += eventOverheadBytes + (value.users++ === 0 ? value.bytes : 0);
@@ -78,21 +84,23 @@ export class WatchState {
   }
 
   changed(partition: Partition, change: AppliedChange): void {
-    if (!this.isReading(partition) || this.#overwritten.has(change.key)) return;
+    if (!this.isReading(partition) || this.#overwritten.has(change.key) || !isWithin(change.key, this.#target)) return;
     if (this.#after === null || compareText(change.key, this.#after) <= 0) return;
     const value = this.#shared.retain(change);
     this.#overwritten.set(change.key, value);
     this.retainedBytes += eventOverheadBytes + value.bytes;
   }
 
-  nextPage(room: PageRoom): WatchEvent[] {
+  /** Returns null if the state cannot be completed, because one of its values was purged meanwhile. */
+  nextPage(room: PageRoom): WatchEvent[] | null {
     const events: WatchEvent[] = [];
     for (let partition = this.#unsent[0]; partition !== undefined && hasRoom(room); partition = this.#unsent[0]) {
       this.positions[partition.id] ??= partition.state.applied;
-      for (const { event, bytes } of this.#read(partition)) {
+      for (const { event, stamp, bytes } of this.#read(partition)) {
         if (!hasRoom(room)) return events;
         room.bytes -= bytes;
         if (event === null) continue;
+        if (stamp !== undefined && partition.state.values.isPurged({ ...event, stamp })) return null;
         room.events--;
         events.push(event);
       }
@@ -107,16 +115,16 @@ export class WatchState {
   }
 
   /** The rest of the partition. A key counts as sent only when the caller asks for the next one. */
-  *#read(partition: Partition): Iterable<Pick<Overwritten, 'event' | 'bytes'>> {
+  *#read(partition: Partition): Iterable<Pick<Overwritten, 'event' | 'stamp' | 'bytes'>> {
     const { state } = partition;
-    const { key: watched, prefix } = this.#target;
+    const { key: watched, prefix, within = [watched] } = this.#target;
     if (!prefix) {
       if (belongsTo(partition, watched))
         yield { event: eventOf(watched, state.read(watched)?.value ?? null), bytes: 0 };
       return;
     }
     if (this.#after !== null) {
-      for (const record of state.shownRecords(userRange(state.keys, watched, this.#after))) {
+      for (const record of recordsAfter(partition, within, this.#after)) {
         const key = record.key.slice(state.keys.userFrom.length);
         if (!belongsTo(partition, key)) continue;
         yield (
@@ -143,6 +151,13 @@ export class WatchState {
     this.#overwritten.delete(key);
     this.#shared.release(value);
     this.retainedBytes -= eventOverheadBytes + value.bytes;
+  }
+}
+
+function* recordsAfter({ state }: Partition, prefixes: readonly string[], after: string): Iterable<ScannedRecord> {
+  for (const prefix of prefixes) {
+    const range = userRange(state.keys, prefix, after);
+    if (compareText(range.from, range.to) < 0) yield* state.shownRecords(range);
   }
 }
 

@@ -96,13 +96,13 @@ export class Watches {
   /** Returns false if the cursor is invalid. */
   start(
     handle: RequestHandle,
-    { key, prefix, cursor }: { key: string; prefix: boolean; cursor: string | null },
+    { key, prefix, within, cursor }: Omit<WatchOperation, 'kind'>,
     scope: ReadonlySet<PartitionId> | null = null,
   ): boolean {
     const { options, slices } = this.#turn;
     const positions = cursor === null || cursor === '' ? this.#applied() : parseCursor(cursor, options.region, slices);
     if (positions === null) return false;
-    const watcher = new FeedWatcher(this.#host, handle, { key, prefix, scope, positions });
+    const watcher = new FeedWatcher(this.#host, handle, { key, prefix, within, scope, positions });
     if (cursor === '' || (scope === null && isFromOtherEpoch(cursor, this.#turn))) watcher.beginReset();
     else if (cursor !== null) watcher.verifyCursor();
     this.#byHandle.set(handle, watcher);
@@ -162,13 +162,13 @@ export class Watches {
     if ((partition ?? 0) === 0)
       for (const watcher of this.#ofRevisions.all) this.#end(watcher, partition === 0 ? replicaGone : severalCounters);
     return [...this.#ofFeed.all].flatMap((watcher) => {
-      const { handle, key, prefix, scope } = watcher;
+      const { handle, key, prefix, within, scope } = watcher;
       if (partition !== null && (scope?.has(partition) === false || (!prefix && slices.partitionOf(key) !== partition)))
         return [];
       if (watcher.endBroken()) return [];
       this.stop(handle);
       // The feed still has the changes in `news`.
-      return [{ handle, operation: { kind: 'watch' as const, key, prefix, cursor: watcher.cursor } }];
+      return [{ handle, operation: { kind: 'watch' as const, key, prefix, within, cursor: watcher.cursor } }];
     });
   }
 
@@ -177,6 +177,7 @@ export class Watches {
     for (const watcher of this.#ofFeed.all) {
       if (!watcher.isLive) continue;
       // A `JoinedWatch` knows only the positions that it was sent.
+      watcher.isReportDue ||= watcher.scope !== null;
       if (watcher.news.length > 0 || watcher.scope !== null) this.#sendPage(watcher);
       else watcher.passApplied();
     }

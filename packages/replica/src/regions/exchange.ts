@@ -193,7 +193,7 @@ export class Exchange {
     running.buckets = state.values.digests.differing(sums);
     if (running.buckets === null) return this.clear();
     // The purges come after the digests, so they include those of every log entry that the exchange skips.
-    if (state.header.history.isEnabled) running.purgesAfter = '';
+    running.purgesAfter = '';
     this.#goOn(running);
   }
 

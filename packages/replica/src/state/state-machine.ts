@@ -185,6 +185,7 @@ export class StateMachine implements Machine {
     })) {
       this.store.deferDelete(key);
     }
+    this.values.feedPurges.trim(index);
     this.header.feedFirst = index + 1;
     this.#headerDirty = true;
   }

@@ -15,7 +15,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * | `r/P/hard`, `r/P/log`, `r/P/gen`, `r/P/life` | raft's hard state; the point up to which the log was compacted; the active generation; how often the node began to leave the group |
  * | `l/P/INDEX` | log entry with its hash chain |
  * | `w/P/NUMBER` | pending writes that this node got in one turn |
- * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `I/NAME` result by idempotency key, `J/TIME/NAME` its expiry, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `L/KEY` lock delay, `M/TIME/KEY` its end, `N/` session index, `t/PAGE` receipts, `t/PAGE/k` their keys, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out, `r/CLIENT/PAGE` old numbers of a session, `H/REVISION` chunk of the history, `K/KEY\0REVISION` its index, `P/KEY` purge, `m` records that a split took away are still here |
+ * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `I/NAME` result by idempotency key, `J/TIME/NAME` its expiry, `Iv/NAME` value that such results share, `Ir/NAME` its references, `Ib/` their total size, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `L/KEY` lock delay, `M/TIME/KEY` its end, `N/` session index, `t/PAGE` receipts, `t/PAGE/k` their keys, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `f/p/KEY` purge of values in the feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out, `r/CLIENT/PAGE` old numbers of a session, `H/REVISION` chunk of the history, `K/KEY\0REVISION` its index, `P/KEY` purge, `m` records that a split took away are still here |
  * | `j/NUMBER` | in folders of format 7 alone: changes of the applied state that are not in their place yet |
  *
  * A snapshot is received into the other generation and becomes the state by one write of `r/P/gen`.
@@ -108,6 +108,8 @@ export interface StateKeys {
   readonly conflict: (order: number) => string;
   readonly member: (node: NodeId) => string;
   readonly feed: (index: number) => string;
+  /** Among the records of the feed, and after all of its indices. */
+  readonly feedPurges: { readonly from: string; readonly to: string };
   /** Entries of an origin's log from this number on. */
   readonly regionLog: (origin: ReplicaId, first: number) => string;
   readonly regionLogEnd: (origin: ReplicaId) => string;
@@ -143,6 +145,7 @@ export function stateKeys(partition: PartitionId, generation: number): StateKeys
     conflict: (order) => `${base}o/${hex(order, 12)}`,
     member: (node) => `${base}n/${node}`,
     feed: (index) => `${base}f/${hex(index, 12)}`,
+    feedPurges: { from: `${base}f/p/`, to: `${base}f/p0` },
     regionLog: (origin, first) => `${base}g/${hex(origin, 12)}/${hex(first, 12)}`,
     regionLogEnd: (origin) => `${base}g/${hex(origin, 12)}0`,
     tombstone: (origin, sequence, key) => `${base}v/${hex(origin, 12)}/${hex(sequence, 12)}/${key}`,

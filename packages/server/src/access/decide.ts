@@ -1,6 +1,6 @@
 import { compareText } from '@skerry/base';
 import { programAccesses } from '@skerry/protocol';
-import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
+import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { showOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
@@ -70,11 +70,15 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
       if (!operation.prefix && !rights.may('watch', operation.key))
         return named(request, rights, [['watch', operation.key]]);
       // What is allowed may change while it is open, but where there are no rules.
-      return { kind: 'pass', request, show: rights === allRights && isOthers(operation.key) ? null : showWatch };
+      return pass(
+        narrowed(request, operation.key, rights.under('watch', operation.key)),
+        rights === allRights && isOthers(operation.key) ? null : showWatch,
+      );
     case 'conflicts':
-      return { kind: 'pass', request, show: showReadable };
+      return pass(narrowed(request, operation.prefix, rights.under('read', operation.prefix)), showReadable);
     case 'history':
-      return operation.prefix ? pass(request, showReadable) : named(request, rights, [['read', operation.key]]);
+      if (!operation.prefix) return named(request, rights, [['read', operation.key]]);
+      return pass(narrowed(request, operation.key, rights.under('read', operation.key)), showReadable);
     // Rules for a prefix cover all keys under it. A diff or rollback that silently left out some keys would mislead.
     case 'range':
       if (operation.select !== undefined) return decideInterval(request, operation, rights);
@@ -118,6 +122,17 @@ function decideInterval(request: ClientRequest, operation: IntervalOperation, ri
   const allowed = allowedPartOf(operation, rights);
   if (typeof allowed === 'string') return { kind: 'refuse', why: allowed };
   return pass(allowed === operation ? request : { ...request, operation: allowed });
+}
+
+/**
+ * Narrows a query of `prefix` to its `allowed` parts. The responses are filtered as well, because the rules can change meanwhile, a prefix
+ * can include system keys, and a node of 0.3 that serves a partition ignores the narrowing.
+ */
+function narrowed(request: ClientRequest, prefix: string, allowed: readonly string[]): ClientRequest {
+  // A watch that is restarted was narrowed by the earlier rules.
+  const { within: _, ...operation } = request.operation as Operation & Narrowed;
+  const within = isOwnKey(prefix) ? [] : allowed;
+  return { ...request, operation: (within[0] === prefix ? operation : { ...operation, within }) as Operation };
 }
 
 function pass(request: ClientRequest, show: Show | null = null): Decision {
@@ -216,7 +231,8 @@ function decideList(request: ClientRequest, operation: ListOperation, rights: Ri
   if (part === prefix && isOthers(prefix)) return { kind: 'pass', request, show: null };
   // A jump to this part begins it, unless the system's own keys, which it lies behind, are in the part.
   const isWithin = after.startsWith(part) && (ownPrefix.startsWith(part) || !after.startsWith(jump));
-  const asked = { ...operation, prefix: part, after: isWithin ? after : '' };
+  // A page that began among the system's keys would reveal whether one follows.
+  const asked = { ...operation, prefix: part, after: !isWithin ? '' : isOwnKey(after) ? jump : after };
   return { kind: 'pass', request: { ...request, operation: asked }, show: (answer) => showList(answer, following) };
 }
 

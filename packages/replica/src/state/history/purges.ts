@@ -47,9 +47,13 @@ export class Purges {
 
   /** Returns a past version of the key, without its value if that is purged. */
   redact(key: string, version: Version | null): Version | null {
+    return version?.value != null && this.hides(key, version.stamp) ? { ...version, value: null } : version;
+  }
+
+  /** True if the key's value with this timestamp is purged. */
+  hides(key: string, written: Stamp): boolean {
     const purge = this.#byKey.size === 0 ? undefined : this.#byKey.get(key);
-    if (purge === undefined || version === null || version.value === null) return version;
-    return compareStamps(version.stamp, purge.below) < 0 ? { ...version, value: null } : version;
+    return purge !== undefined && compareStamps(written, purge.below) < 0;
   }
 
   /** True if the key's values below `below` are purged already. */

@@ -85,11 +85,15 @@ export class HistoryReader {
     return at === null || at <= this.#history.facts.oldestRevision ? null : this.change(key, at);
   }
 
-  /** Yields the kept changes of keys under `prefix` from `revision` down to the time `sinceMs`, one chunk at a time. */
-  *changesDown(prefix: string, revision: number, sinceMs: number): Generator<readonly TimedChange[], void, undefined> {
+  /** Yields the kept changes of the listed keys from `revision` down to the time `sinceMs`, one chunk at a time. */
+  *changesDown(
+    isListed: (key: string) => boolean,
+    revision: number,
+    sinceMs: number,
+  ): Generator<readonly TimedChange[], void, undefined> {
     for (let at = this.#chunkBefore(nameFrom(revision + 1)); at !== null; at = this.#chunkBefore(at.name)) {
       if (at.chunk.wallMs < sinceMs || at.chunk.lastRevision <= this.#history.facts.oldestRevision) return;
-      const changes = this.#changesIn(at.chunk, prefix).filter((change) => change.revision <= revision);
+      const changes = this.#changesIn(at.chunk, isListed).filter((change) => change.revision <= revision);
       yield changes.reverse();
     }
   }
@@ -121,10 +125,10 @@ export class HistoryReader {
     return [...all].sort(compareText).slice(0, keysPerStep);
   }
 
-  #changesIn(chunk: Chunk, prefix: string): TimedChange[] {
+  #changesIn(chunk: Chunk, isListed: (key: string) => boolean): TimedChange[] {
     const { oldestRevision } = this.#history.facts;
     return chunk.changes
-      .filter(({ key, revision }) => key.startsWith(prefix) && revision > oldestRevision && this.#machine.owns(key))
+      .filter(({ key, revision }) => isListed(key) && revision > oldestRevision && this.#machine.owns(key))
       .map((change) => this.#timed(change, chunk));
   }
 

@@ -1,0 +1,12 @@
+/**
+ * Narrows a history, conflict or watch operation to the keys that its caller may see. Filtering the responses would not be enough, because
+ * their number, sizes and cursors would still reveal the other keys (I17). Only a server sets it; the client protocol has no encoding for it.
+ */
+export interface Narrowed {
+  /** Only keys under these prefixes count. They are sorted, lie under the operation's prefix, and none contains another. */
+  readonly within?: readonly string[] | undefined;
+}
+
+export function isWithin(key: string, { within }: Narrowed): boolean {
+  return within === undefined || within.some((prefix) => key.startsWith(prefix));
+}
