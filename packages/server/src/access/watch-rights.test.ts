@@ -53,7 +53,7 @@ describe('an open watch', () => {
     for (const prefixes of [['a/'], ['a/', 'b/']]) {
       const previous = current();
       allow(...prefixes);
-      expect([...open.values()]).toEqual([{ kind: 'watch', key: '', prefix: true, cursor: '' }]);
+      expect([...open.values()]).toEqual([{ kind: 'watch', key: '', prefix: true, cursor: '', within: prefixes }]);
       send(previous, ['a/late']);
       requests.watchReady(handle);
       expect(readied.at(-1)).toBe(current());
