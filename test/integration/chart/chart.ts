@@ -1,9 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 const chart = fileURLToPath(new URL('../../../infra/helm/skerry', import.meta.url));
 
@@ -19,7 +19,7 @@ export function render(values: readonly string[], kubeVersion = '1.35.0'): Reado
 
 /** The install notes. `helm template` omits them, so a copy of the chart renders them into an object. */
 export function notes(values: readonly string[]): string {
-  const copy = mkdtempSync(join(tmpdir(), 'skerry-chart-'));
+  const copy = createTestDirectory('chart');
   try {
     cpSync(chart, copy, { recursive: true });
     const source = readFileSync(join(chart, 'templates/NOTES.txt'), 'utf8');
@@ -27,7 +27,7 @@ export function notes(values: readonly string[]): string {
     writeFileSync(join(copy, 'templates/notes.yaml'), `{{ define "notes" }}${source}{{ end }}\n${object}`);
     return (renderFrom(copy, values, '1.35.0')['Notes'] as { text: string }).text;
   } finally {
-    rmSync(copy, { recursive: true });
+    removeTestDirectory(copy);
   }
 }
 

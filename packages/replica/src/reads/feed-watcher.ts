@@ -210,7 +210,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
         if (!hasRoom(room)) return this.#page(batch.events);
         for (const change of changes) {
           // A purge from before a split is known to the partition that had the key then.
-          if (ranges.some(({ source }) => source.state.values.isPurged(change)))
+          if (ranges.some(({ source }) => source.state.values.history.isPurged(change)))
             return this.#statePage(this.beginReset(), whole);
           const event = batch.add(new PendingEvent(partition, change));
           room.events--;

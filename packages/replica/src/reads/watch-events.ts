@@ -43,7 +43,7 @@ export class PendingEvent {
   }
 
   get isPurged(): boolean {
-    return this.#partition.state.values.isPurged(this.change);
+    return this.#partition.state.values.history.isPurged(this.change);
   }
 
   /**

@@ -100,7 +100,7 @@ export class WatchState {
         if (!hasRoom(room)) return events;
         room.bytes -= bytes;
         if (event === null) continue;
-        if (stamp !== undefined && partition.state.values.isPurged({ ...event, stamp })) return null;
+        if (stamp !== undefined && partition.state.values.history.isPurged({ ...event, stamp })) return null;
         room.events--;
         events.push(event);
       }

@@ -152,6 +152,7 @@ export class StateMachine implements Machine {
     this.outcome.settled.push(...this.regions.arrivals.takeSettled());
     const { changes, conflicts, stampsAhead } = this.values.end();
     if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));
+    this.values.history.feedPurges.changed(changes);
     for (const recording of this.recordings)
       recording.changed(
         index,
@@ -185,7 +186,7 @@ export class StateMachine implements Machine {
     })) {
       this.store.deferDelete(key);
     }
-    this.values.feedPurges.trim(index);
+    this.values.history.feedPurges.trim(index);
     this.header.feedFirst = index + 1;
     this.#headerDirty = true;
   }

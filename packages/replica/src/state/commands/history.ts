@@ -40,7 +40,7 @@ export const purges: Writes<PurgeCommand> = {
       const current = valueAt(machine, key);
       const below = current === null ? values.nextStamp() : valueStamp(current);
       noteFeature(revisionsFeature, header);
-      values.purge(key, below);
+      values.history.purge(key, below);
       values.own.purge({ key, below });
       return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : below };
     },
@@ -91,9 +91,9 @@ export const history: Changes<HistoryCommand> = {
   adoptPurges: {
     code: 89,
     fields: { purges: purgedKeysLayout },
-    apply({ values, owns }, command) {
+    apply({ values: { history: own }, owns }, command) {
       for (const purge of command.purges)
-        if (owns(purge.key) && !values.history.purges.covers(purge)) values.purge(purge.key, purge.below);
+        if (owns(purge.key) && !own.purges.covers(purge)) own.purge(purge.key, purge.below);
     },
   },
   historyRestored: {

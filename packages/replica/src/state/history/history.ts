@@ -2,10 +2,12 @@ import { equalBytes, type RegionId } from '@skerry/base';
 import { equalStamps, partOf, registerValue, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
 import { leasedBy } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
+import type { Change } from '../values/feed.ts';
 import type { KeyRecord, KeyRevisions } from '../values/key-record.ts';
 import { ChangeLog } from './change-log.ts';
 import type { LoggedChange, Version } from './chunk.ts';
 import type { HistoryFacts } from './facts.ts';
+import { FeedPurges } from '../values/feed-purges.ts';
 import type { Note } from './note.ts';
 import { Purges } from './purges.ts';
 import { trim } from './trimming.ts';
@@ -22,6 +24,7 @@ export class History {
   readonly facts: HistoryFacts;
   readonly log: ChangeLog;
   readonly purges: Purges;
+  readonly feedPurges: FeedPurges;
   /** The author and message of the write that is being applied. */
   note: Note | null = null;
   /** The changes of the latest Raft entry, for watches. */
@@ -38,6 +41,7 @@ export class History {
     this.facts = parts.header.history;
     this.log = new ChangeLog(parts);
     this.purges = new Purges(parts);
+    this.feedPurges = new FeedPurges(parts);
   }
 
   /** A Raft entry begins. */
@@ -55,9 +59,15 @@ export class History {
     if (facts.bytes > facts.bytesMax) trim(facts, log, { addedBytes: Math.max(0, facts.bytes - this.#bytesBefore) });
   }
 
-  /** Erases the key's values that have a timestamp below `below`. */
+  /** Erases the key's values that have a timestamp below `below`, and hides them from watches. */
   purge(key: string, below: Stamp): void {
     if (this.facts.isEnabled) this.purges.add(key, below);
+    this.feedPurges.add(key, below);
+  }
+
+  /** True if a watch must not deliver the change. The feed's purges lack those that 0.3 applied, or that came with a snapshot. */
+  isPurged({ key, stamp, value }: Omit<Change, 'typed'>): boolean {
+    return value !== null && (this.feedPurges.hides(key, stamp) || this.purges.hides(key, stamp));
   }
 
   /** The register that a key's record shows, or null. */

@@ -41,8 +41,7 @@ import { History } from '../history/history.ts';
 import { isFinalized } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { keptAttributes, registerDot, type Attributes } from './attributes.ts';
-import { changeTo, isVisible, type AppliedChange, type Change } from './feed.ts';
-import { FeedPurges } from './feed-purges.ts';
+import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
 import { keptGiven, renamedFrom, type Holding, type KeyRecord } from './key-record.ts';
 import { KeyRecords } from './key-records.ts';
@@ -92,7 +91,6 @@ export class Values {
   readonly legacyTombstones: LegacyTombstones;
   readonly losers: Losers;
   readonly history: History;
-  readonly feedPurges: FeedPurges;
   readonly #home: Home;
   readonly #parts: ValuesParts;
   // Collected while one batch is applied.
@@ -109,7 +107,6 @@ export class Values {
     this.#parts = parts;
     this.losers = new Losers(parts);
     this.history = new History(parts);
-    this.feedPurges = new FeedPurges(parts);
     this.#home = {
       region: parts.region,
       isGone: (log) => isGone(log, parts),
@@ -151,19 +148,7 @@ export class Values {
     const { collected } = this.#parts.header;
     const isShown = (change: AppliedChange): boolean => isVisible(change, collected);
     const changes = this.#changes.every(isShown) ? this.#changes : this.#changes.filter(isShown);
-    this.feedPurges.changed(changes);
     return { changes, conflicts: this.losers.counts, stampsAhead: this.#stampsAhead };
-  }
-
-  /** Erases the key's values below `below` from the history, and hides them from watches. */
-  purge(key: string, below: Stamp): void {
-    this.history.purge(key, below);
-    this.feedPurges.add(key, below);
-  }
-
-  /** Only the history knows of the purges that 0.3 applied, or that came with a snapshot. */
-  isPurged({ key, stamp, value }: Omit<Change, 'typed'>): boolean {
-    return value !== null && (this.feedPurges.hides(key, stamp) || this.history.purges.hides(key, stamp));
   }
 
   /** A register may hold `value`, by the limit that came with the batch. */
@@ -350,7 +335,7 @@ export class Values {
     const leasedDots = leased === undefined ? null : new Set(leased);
     this.history.endRevision();
     this.history.note = note;
-    if (purge !== undefined && this.#parts.owns(purge.key)) this.purge(purge.key, purge.below);
+    if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
     for (const { key, op } of entry.effects) {
       if (op.stamp.wallMs > this.#reading.clampMs) this.#stampsAhead++;
       if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
