@@ -91,3 +91,13 @@ test('close waits for an open stream, and then closes its connection', async () 
   expect(await text(stream.end('and after'))).toBe('before and after');
   await closed;
 });
+
+test('a drain serves the next request of an HTTP/1.1 connection, and then closes the connection', async () => {
+  const socket = await open(await start());
+  const request = 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n';
+  socket.write(request);
+  expect(String(await once(socket, 'data'))).toContain('Connection: keep-alive');
+  server.drain();
+  socket.write(request);
+  expect(await text(socket)).toMatch(/200 OK.*Connection: close/s);
+});

@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { Http1Shutdown } from './http1-shutdown.ts';
 import { Http2Connection } from './http2/connection.ts';
 import type { Http2Stream } from './http2/stream.ts';
 import { listen, makeServer, type ServerTls } from './listen.ts';
@@ -30,6 +31,8 @@ export class DualServer {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<Http2Connection>();
+  readonly #http1: Http1Shutdown;
+  #isDraining = false;
 
   constructor(options: DualServerOptions) {
     const { tls, handshakeMs } = options;
@@ -39,6 +42,7 @@ export class DualServer {
       requestTimeout: 0,
       keepAliveTimeout: 0,
     });
+    this.#http1 = new Http1Shutdown(server);
 
     const event = tls === null ? 'connection' : 'secureConnection';
     const http1Listeners = server.listeners(event) as ((socket: Socket) => void)[];
@@ -62,9 +66,22 @@ export class DualServer {
     return listen(this.#server, address);
   }
 
+  /** Closes the port, and tells the clients to leave. Requests that are in flight still arrive. */
+  drain(): void {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    this.#http1.begin();
+    for (const connection of this.#connections) connection.close();
+  }
+
+  /** True once no further request is expected after {@link drain}. */
+  get isDrained(): boolean {
+    return this.#http1.isDrained && ![...this.#connections].some(({ acceptsStreams }) => acceptsStreams);
+  }
+
   /** Closes the port, and each connection once it is idle. Resolves when all are closed. */
   close(): Promise<void> {
-    for (const connection of this.#connections) connection.close();
+    this.drain();
     return new Promise((resolve) => this.#server.close(() => resolve()));
   }
 
@@ -78,6 +95,7 @@ export class DualServer {
     const connection = new Http2Connection(socket, { streamsMax, onStream: onHttp2(socket), onDefect });
     this.#connections.add(connection);
     socket.once('close', () => this.#connections.delete(connection));
+    if (this.#isDraining) connection.close();
   }
 }
 

@@ -4,6 +4,7 @@ export { Keepalive } from './keepalive.ts';
 export { dial, dialNode, type CallerTls, type DialOptions } from './dial.ts';
 export { DualServer, type DualServerOptions } from './dual-server.ts';
 export { dialFailure } from './failure.ts';
+export { Http1Shutdown } from './http1-shutdown.ts';
 export { encodeHeaders } from './http2/hpack.ts';
 export type { Http2Stream, Http2StreamListener } from './http2/stream.ts';
 export { limitFrames } from './frame-limit.ts';

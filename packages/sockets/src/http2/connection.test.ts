@@ -29,6 +29,7 @@ class Peer {
   readonly streams: Http2Stream[] = [];
   readonly defects: unknown[] = [];
   readonly socket: Duplex;
+  readonly connection: Http2Connection;
   closedCount = 0;
   writeCount = 0;
   isReading = true;
@@ -48,7 +49,11 @@ class Peer {
       this.streams.push(stream);
       stream.listener = { onData: () => {}, onInputEnd: () => {}, onClose: () => void this.closedCount++ };
     };
-    new Http2Connection(this.socket, { streamsMax, onStream, onDefect: (error) => this.defects.push(error) });
+    this.connection = new Http2Connection(this.socket, {
+      streamsMax,
+      onStream,
+      onDefect: (error) => this.defects.push(error),
+    });
     this.socket.push(preface);
   }
 
@@ -98,6 +103,43 @@ test('a stream beyond the limit is refused, and its headers still enter the tabl
   await peer.send([open(5, Buffer.concat([request, reference]))]);
   expect(peer.of(frameType.reset)).toEqual([frame(frameType.reset, 3, uint32s(errorCode.refusedStream))]);
   expect(peer.streams.map(({ headers }) => headers.get('a'))).toEqual([undefined, 'b']);
+});
+
+describe('DATA on a closed stream', () => {
+  const lastData = frame(frameType.data, 1, none, flag.endStream);
+
+  test.each<[string, number, number, (stream?: Http2Stream) => void]>([
+    ['responded early', 100, errorCode.none, (stream) => stream?.end(ok)],
+    ['failed', 100, errorCode.internal, (stream) => stream?.reset()],
+    ['refused the stream', 0, errorCode.refusedStream, () => {}],
+  ])('is discarded if the server has %s', async (_, streamsMax, code, close) => {
+    peer = new Peer(streamsMax);
+    await peer.send([open(1)]);
+    close(peer.streams[0]);
+    await nextTurn();
+    await peer.send([frame(frameType.data, 1, Buffer.of(1)), lastData]);
+    expect([peer.of(frameType.reset), peer.goAwayCode]).toEqual([
+      [frame(frameType.reset, 1, uint32s(code))],
+      undefined,
+    ]);
+  });
+
+  test('gets one reset if the client itself had closed the stream', async () => {
+    peer = new Peer();
+    await peer.send([open(1), frame(frameType.reset, 1, uint32s(8)), lastData, lastData]);
+    expect(peer.of(frameType.reset)).toEqual([frame(frameType.reset, 1, uint32s(errorCode.streamClosed))]);
+  });
+});
+
+test('a shutdown accepts the streams that were in flight, and no GOAWAY names a higher stream than the one before', async () => {
+  peer = new Peer();
+  await peer.send([open(1)]);
+  peer.connection.close();
+  await peer.send([open(3)]);
+  await peer.send([...peer.of(frameType.ping).map((sent) => ({ ...sent, flags: flag.ack })), open(5)]);
+  expect(peer.streams).toHaveLength(2);
+  await peer.send([frame(frameType.pushPromise, 1)]);
+  expect(peer.of(frameType.goAway).map(({ payload }) => payload.readUInt32BE(0))).toEqual([2 ** 31 - 1, 3, 3]);
 });
 
 describe('a flood', () => {

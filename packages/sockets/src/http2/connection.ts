@@ -38,6 +38,11 @@ const workPerTurnMax = 4_096;
 const continuationsMax = 32;
 /** How long a client may take to read the last frames and close its side. */
 const lingerMs = 1_000;
+/** The first GOAWAY of a shutdown names this stream, so that it refuses no request that is in flight (section 6.8). */
+const streamIdMax = 2 ** 31 - 1;
+/** The client acknowledges this PING after it has read the first GOAWAY, and after the last stream that it opens. */
+const shutdownPing = Buffer.from('shutdown');
+const shutdownPingMsMax = 1_000;
 const noBytes = Buffer.alloc(0);
 
 export interface Http2ConnectionOptions {
@@ -56,8 +61,8 @@ export class Http2Connection implements StreamOwner {
   readonly #options: Http2ConnectionOptions;
   readonly #streams = new NumberTable<ServerStream>();
   readonly #decoder = new HeaderDecoder();
-  /** `draining`: a GOAWAY is sent, and the open streams may finish. */
-  #phase: 'open' | 'draining' | 'closed' = 'open';
+  /** `announced`: the first GOAWAY is sent, and streams are still accepted. `draining`: only the open streams may finish. */
+  #phase: 'open' | 'announced' | 'draining' | 'closed' = 'open';
   /** Received bytes that are not handled yet. */
   #input: Buffer = noBytes;
   #hasPreface = false;
@@ -65,6 +70,10 @@ export class Http2Connection implements StreamOwner {
   #unfinished: Frame | null = null;
   #continuationCount = 0;
   #lastStreamId = 0;
+  /** The stream that the last GOAWAY named. The client retries higher ones elsewhere, so this never rises. */
+  #goAwayStreamId = streamIdMax;
+  /** The last stream that closed after the client had ended or reset it. No DATA can be in flight on it. */
+  #finishedStreamId = 0;
   /** Bytes of DATA since the last update of the connection's window. */
   #receivedBytes = 0;
   #sendWindow = initialWindowBytes;
@@ -93,11 +102,17 @@ export class Http2Connection implements StreamOwner {
     socket.resume();
   }
 
-  /** Accepts no more streams, and closes when the open ones have ended. */
+  /** Tells the client to open no more streams, and closes when those that it has opened have ended. */
   close(): void {
     if (this.#phase !== 'open') return;
-    this.#phase = 'draining';
-    this.send(frameType.goAway, 0, 0, uint32s(this.#lastStreamId, errorCode.none));
+    this.#phase = 'announced';
+    this.#goAway(streamIdMax, errorCode.none);
+    this.send(frameType.ping, 0, 0, shutdownPing);
+    setTimeout(() => this.#refuseNewStreams(), shutdownPingMsMax).unref();
+  }
+
+  get acceptsStreams(): boolean {
+    return this.#phase === 'open' || this.#phase === 'announced';
   }
 
   get sendRoom(): number {
@@ -129,9 +144,21 @@ export class Http2Connection implements StreamOwner {
     this.#flushSoon();
   }
 
-  forget(stream: ServerStream): void {
+  forget(stream: ServerStream, isReset: boolean): void {
     this.#streams.delete(stream.id);
+    if (!isReset) this.#finishedStreamId = stream.id;
     this.#flushSoon();
+  }
+
+  #refuseNewStreams(): void {
+    if (this.#phase !== 'announced') return;
+    this.#phase = 'draining';
+    this.#goAway(this.#lastStreamId, errorCode.none);
+  }
+
+  #goAway(lastStreamId: number, code: number, reason = ''): void {
+    this.#goAwayStreamId = Math.min(this.#goAwayStreamId, lastStreamId);
+    this.send(frameType.goAway, 0, 0, Buffer.concat([uint32s(this.#goAwayStreamId, code), Buffer.from(reason)]));
   }
 
   #read(chunk: Buffer): void {
@@ -179,6 +206,7 @@ export class Http2Connection implements StreamOwner {
         return this.#onSettings(frame);
       case frameType.ping:
         if ((frame.flags & flag.ack) === 0) this.send(frameType.ping, flag.ack, 0, frame.payload);
+        else if (frame.payload.equals(shutdownPing)) this.#refuseNewStreams();
         return;
       case frameType.windowUpdate:
         return this.#onWindowUpdate(frame);
@@ -199,8 +227,12 @@ export class Http2Connection implements StreamOwner {
   #onData(frame: Frame): void {
     const content = contentOf(frame);
     const stream = this.#streamOf(frame);
-    if (stream === undefined) this.#reset(frame.streamId, errorCode.streamClosed);
-    else stream.receive(content, frame.payload.length, (frame.flags & flag.endStream) !== 0);
+    // A frame that crossed the server's reset is discarded (section 5.1). After a second reset, nginx fails the next call.
+    if (stream !== undefined) stream.receive(content, frame.payload.length, (frame.flags & flag.endStream) !== 0);
+    else if (frame.streamId === this.#finishedStreamId) {
+      this.#finishedStreamId = 0;
+      this.#reset(frame.streamId, errorCode.streamClosed);
+    }
     this.#receivedBytes += frame.payload.length;
     if (this.#receivedBytes < receiveWindowBytes / 2) return;
     this.send(frameType.windowUpdate, 0, 0, uint32s(this.#receivedBytes));
@@ -235,7 +267,7 @@ export class Http2Connection implements StreamOwner {
       return stream?.endInput();
     }
     this.#lastStreamId = id;
-    if (this.#phase !== 'open' || this.#streams.size >= this.#options.streamsMax)
+    if (!this.acceptsStreams || this.#streams.size >= this.#options.streamsMax)
       return this.#reset(id, errorCode.refusedStream);
     const headers = requestHeadersOf(fields);
     if (headers === null) return this.#reset(id, errorCode.protocol);
@@ -326,12 +358,7 @@ export class Http2Connection implements StreamOwner {
     } catch (error) {
       const known = error instanceof Http2Error ? error : new Http2Error(errorCode.internal, 'internal error');
       if (known !== error) this.#options.onDefect(error);
-      this.send(
-        frameType.goAway,
-        0,
-        0,
-        Buffer.concat([uint32s(this.#lastStreamId, known.code), Buffer.from(known.message)]),
-      );
+      this.#goAway(this.#lastStreamId, known.code, known.message);
       this.#end();
     }
   }

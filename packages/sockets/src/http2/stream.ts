@@ -35,7 +35,8 @@ export interface StreamOwner {
   sendHeaders(streamId: number, block: Buffer, isLast: boolean): void;
   /** Calls the stream's `flush` soon. */
   schedule(stream: ServerStream): void;
-  forget(stream: ServerStream): void;
+  /** `isReset`: the server has reset the stream, so the client's frames may still be in flight. */
+  forget(stream: ServerStream, isReset: boolean): void;
 }
 
 interface Write {
@@ -151,7 +152,7 @@ export class ServerStream implements Http2Stream {
     this.#phase = 'closed';
     this.listener = this.#firstWrite = this.#lastWrite = null;
     if (code !== null) this.#owner.send(frameType.reset, 0, this.id, uint32s(code));
-    this.#owner.forget(this);
+    this.#owner.forget(this, code !== null);
     listener?.onClose();
   }
 
