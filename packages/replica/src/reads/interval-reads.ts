@@ -94,10 +94,14 @@ export function* readInterval(
   const whole = intervalOf(operation);
   const parts = within?.flatMap((prefix) => intersection(whole, prefixInterval(prefix)) ?? []) ?? [whole];
   const selector = new Selector(select);
-  let highest = 0;
-  const note = (changed: number): void => void (highest = Math.max(highest, changed));
+  let [highest, matchCount, removed] = [0, 0, 0];
+  const note = (changed: number): void => {
+    highest = Math.max(highest, changed);
+    matchCount++;
+  };
   const scan = { revision, onDeletion: operation.lastChange === true ? note : undefined };
   for (const part of parts) {
+    matchCount = 0;
     for (const found of scanInterval(state, part, scan)) {
       if (found === undefined) yield;
       else {
@@ -107,12 +111,16 @@ export function* readInterval(
         if (selector.bytes > intervalBytesMax) return tooLarge;
       }
     }
+    // Without any match, the index is the revision.
+    if (operation.lastChange === true && part.end !== undefined && (matchCount > 0 || parts.length > 1))
+      removed = Math.max(removed, yield* state.values.history.removals.latestIn(part, matchCount > 0));
   }
   const result = selector.result();
   if (select.keysOnly !== true && result.entries.some(({ value }) => value === null))
     return errorAnswer('HISTORY_TRIMMED', `a value of revision ${revision} was purged`);
   const isExact = whole.end === undefined && result.count > 0;
-  const index = highest === 0 ? revision : Math.min(revision, Math.max(highest, isExact ? 0 : facts.lastRemoval));
+  const index =
+    highest === 0 ? revision : Math.min(revision, Math.max(highest, removed, isExact ? 0 : facts.lastRemoval));
   const lastChange = operation.lastChange === true ? index : undefined;
   return answerOf(partition, result, { revision: latest, lastChange, isLocal });
 }

@@ -19,7 +19,7 @@ export interface HistoryFacts {
   compactedRevision: number;
   /** The revision at which the region continued after its last restore from a backup; 0: it was never restored. */
   restoredRevision: number;
-  /** The revision of the latest deletion that has no tombstone any more. */
+  /** The revision of the latest deletion that has neither a tombstone nor a marker (`removals.ts`). */
   lastRemoval: number;
   /** The size of the log and its index, and the leader's limit for it. */
   bytes: number;

@@ -1,5 +1,6 @@
 import { equalBytes, type RegionId } from '@skerry/base';
 import { equalStamps, partOf, registerValue, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
+import { isFinalized } from '../cluster-version.ts';
 import { leasedBy } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { Change } from '../values/feed.ts';
@@ -10,6 +11,7 @@ import type { HistoryFacts } from './facts.ts';
 import { FeedPurges } from '../values/feed-purges.ts';
 import type { Note } from './note.ts';
 import { Purges } from './purges.ts';
+import { Removals } from './removals.ts';
 import { trim } from './trimming.ts';
 
 type OpenChange = { -readonly [Name in keyof LoggedChange]: LoggedChange[Name] };
@@ -25,6 +27,7 @@ export class History {
   readonly log: ChangeLog;
   readonly purges: Purges;
   readonly feedPurges: FeedPurges;
+  readonly removals: Removals;
   /** The author and message of the write that is being applied. */
   note: Note | null = null;
   /** The changes of the latest Raft entry, for watches. */
@@ -42,6 +45,7 @@ export class History {
     this.log = new ChangeLog(parts);
     this.purges = new Purges(parts);
     this.feedPurges = new FeedPurges(parts);
+    this.removals = new Removals(parts);
   }
 
   /** A Raft entry begins. */
@@ -56,6 +60,7 @@ export class History {
     const { facts, log } = this;
     this.endRevision();
     log.flush();
+    this.removals.flush();
     if (facts.bytes > facts.bytesMax) trim(facts, log, { addedBytes: Math.max(0, facts.bytes - this.#bytesBefore) });
   }
 
@@ -133,15 +138,22 @@ export class History {
   /** Records that the key's record is removed without a tombstone. */
   remove(key: string, current: KeyRecord, stamp: Stamp): void {
     const before = this.facts.isEnabled && hasHistory(key) ? this.versionOf(key, current) : null;
-    if (before === null) return this.collected(current);
+    if (before === null) return this.collected(key, current);
     const deletion = this.#change(key, before, { region: null, value: null });
     deletion.deletedAs = stamp;
-    this.facts.lastRemoval = deletion.revision;
+    this.#forget(key, deletion.revision);
   }
 
   /** A record that shows no register is dropped, and with it the revision of its deletion. */
-  collected({ revisions }: KeyRecord): void {
-    this.facts.lastRemoval = Math.max(this.facts.lastRemoval, revisions?.modRevision ?? 0);
+  collected(key: string, { revisions }: KeyRecord): void {
+    this.#forget(key, revisions?.modRevision ?? 0);
+  }
+
+  /** Release 0.3 keeps one revision for all keys. That also does where no front end can run: without history, and after a split. */
+  #forget(key: string, revision: number): void {
+    const { clusterVersion, split } = this.#header;
+    if (isFinalized(clusterVersion) && this.facts.isEnabled && split.modulus <= 1) this.removals.add(key, revision);
+    else this.facts.lastRemoval = Math.max(this.facts.lastRemoval, revision);
   }
 
   /** Makes the open revision take its number, even if its writes cancel each other. */

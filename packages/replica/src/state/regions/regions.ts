@@ -308,7 +308,7 @@ export class Regions {
       stable,
       { untilMs: this.#header.clusterMs - keepMs, limit },
       (key, record) => {
-        this.#values.history.collected(record);
+        this.#values.history.collected(key, record);
         if (isAnyOut) legacyTombstones.add(key, record.value);
       },
     );

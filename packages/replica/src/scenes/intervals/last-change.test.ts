@@ -1,0 +1,84 @@
+import { prefixInterval } from '@skerry/api';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { answerOf } from '../../testing/history.ts';
+import { select, withRevisions, writeAll } from '../../testing/intervals.ts';
+import type { WorldOptions } from '../../testing/world.ts';
+
+function region(options: WorldOptions = {}) {
+  const { world, ask } = withRevisions({ ...options, timing: { tombstoneKeepMs: 200 } });
+  const state = () => world.replica('n1').partitionsForTests[0]!.state;
+  const summary = (prefix: string, within?: string[]) => {
+    const operation = select(prefixInterval(prefix), { lastChange: true });
+    return answerOf(ask({ ...operation, ...(within && { within }) }), 'range').summary!;
+  };
+  const put = (...keys: string[]): number => {
+    ask(writeAll(keys.map((key) => [key, 'x'])));
+    return summary('').revision;
+  };
+  /** Deletes the keys, and waits until their tombstones are gone. */
+  const erase = (...keys: string[]): number => {
+    ask(writeAll(keys.map((key) => [key, null])));
+    world.until(() => keys.every((key) => state().read(key) === null));
+    return summary('').revision;
+  };
+  const markerCount = (): number => [...state().store.scan(state().keys.range('D'))].length;
+  const indexOf = (prefix: string, within?: string[]) => summary(prefix, within).lastChange;
+  return { world, state, put, erase, indexOf, markerCount };
+}
+
+describe('the last change of a prefix', () => {
+  it('stays when other tombstones are collected, even after the history has forgotten the deletions', () => {
+    const { world, state, put, erase, indexOf } = region({ limits: { historyAgeMs: 1_000 } });
+    put('app/a', 'app/b', 'other');
+    const own = erase('app/b');
+    const unrelated = erase('other');
+    expect([indexOf('app/'), indexOf('')]).toEqual([own, unrelated]);
+    world.until(() => state().header.history.oldestRevision >= unrelated, 120_000);
+    expect([indexOf('app/'), indexOf('')]).toEqual([own, unrelated]);
+  });
+
+  it('does not fall when one of the readable parts becomes empty', () => {
+    const { put, erase, indexOf } = region();
+    put('a/1', 'b/1', 'c/1');
+    const deleted = erase('c/1');
+    expect(indexOf('', ['a/', 'c/'])).toBe(deleted);
+  });
+
+  it('is that of release 0.3 until the upgrade is finalized', () => {
+    const { put, erase, indexOf, markerCount } = region({ keepsPreviousVersion: true });
+    put('app/a', 'other');
+    const unrelated = erase('other');
+    expect([indexOf('app/'), markerCount()]).toEqual([unrelated, 0]);
+  });
+
+  it('is exact for every prefix that has a key, and the markers end with the keys', () => {
+    const key = fc.string({ unit: fc.constantFrom('a', '😀', '😁'), minLength: 1, maxLength: 3 });
+    const steps = fc.array(fc.uniqueArray(key, { minLength: 1, maxLength: 8 }), { minLength: 6, maxLength: 10 });
+    const prefixesOf = (text: string): string[] =>
+      Array.from(text, (_, at) =>
+        Array.from(text)
+          .slice(0, at + 1)
+          .join(''),
+      );
+    fc.assert(
+      fc.property(steps, (batches) => {
+        const { put, erase, indexOf, markerCount } = region({ nodeCount: 1 });
+        const live = new Set<string>();
+        const expected = new Map<string, number>();
+        for (const batch of batches) {
+          const existing = batch.filter((one) => live.has(one));
+          const [keys, change] = existing.length > 0 ? [existing, erase] : [batch, put];
+          const revision = change(...keys);
+          for (const one of keys) if (!live.delete(one)) live.add(one);
+          for (const prefix of ['', ...keys.flatMap(prefixesOf)]) expected.set(prefix, revision);
+          for (const prefix of new Set(['', ...[...live].flatMap(prefixesOf)]))
+            expect([prefix, indexOf(prefix)]).toEqual([prefix, expected.get(prefix)]);
+        }
+        if (live.size > 0) erase(...live);
+        expect(markerCount()).toBe(1);
+      }),
+      { numRuns: 20 },
+    );
+  });
+});

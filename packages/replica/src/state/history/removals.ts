@@ -1,0 +1,111 @@
+import { compareText } from '@skerry/base';
+import { prefixInterval, type KeyInterval } from '@skerry/api';
+import type { StorageRange } from '../../ports/storage.ts';
+import type { MachineParts } from '../machine-parts.ts';
+import { count, decoded, encoded } from '../record.ts';
+
+/** A read visits this many markers between two pauses. */
+const markersPerStep = 256;
+
+/**
+ * Remembers the revisions of deletions whose tombstones are gone, so that Consul's index of a prefix reflects exactly the deletions under
+ * that prefix, however old they are.
+ *
+ * A *marker* holds the latest such revision for a prefix. When a key's record is dropped, its revision moves to the longest prefix that
+ * the key shares with a remaining record, together with the markers that only this key needed. Every marker therefore has a record under
+ * it, which bounds their number. A prefix that has a record contains the markers of all its deletions, and no others.
+ */
+export class Removals {
+  readonly #parts: MachineParts;
+  readonly #markers: { readonly from: string; readonly to: string };
+  /** The records that the current Raft entry has dropped, with the revisions of their deletions (0: none). */
+  readonly #dropped = new Map<string, number>();
+
+  constructor(parts: MachineParts) {
+    this.#parts = parts;
+    this.#markers = parts.keys.range('D');
+  }
+
+  add(key: string, revision: number): void {
+    this.#dropped.set(key, Math.max(revision, this.#dropped.get(key) ?? 0));
+  }
+
+  /** Writes the markers at the end of a Raft entry. Adjacent keys share the search for their neighbors, and their markers. */
+  flush(): void {
+    if (this.#dropped.size === 0) return;
+    const revisions = new Map<string, number>();
+    const emptied = new Map<string, string>();
+    let gap: readonly [before: string | null, after: string | null] | null = null;
+    for (const [key, revision] of [...this.#dropped].sort(([a], [b]) => compareText(a, b))) {
+      if (gap === null || (gap[1] !== null && compareText(key, gap[1]) > 0)) gap = this.#neighborsOf(key);
+      const length = Math.max(sharedLength(key, gap[0] ?? ''), sharedLength(key, gap[1] ?? ''));
+      const prefix = key.slice(0, length);
+      revisions.set(prefix, Math.max(revision, revisions.get(prefix) ?? 0));
+      const [next] = key.slice(length);
+      if (next !== undefined) emptied.set(prefix + next, prefix);
+    }
+    this.#dropped.clear();
+    const { store } = this.#parts;
+    for (const [child, prefix] of emptied) {
+      for (const [name, revision] of this.#read(this.#rangeOf(prefixInterval(child)))) {
+        revisions.set(prefix, Math.max(revision, revisions.get(prefix) ?? 0));
+        store.deferDelete(name);
+      }
+    }
+    for (const [prefix, revision] of revisions)
+      if (revision > this.#at(prefix)) store.defer(this.#markers.from + prefix, encoded(count, revision));
+  }
+
+  /**
+   * The latest forgotten deletion in an interval of several keys, or 0. It is exact for a prefix with `hasRecord`, and otherwise an upper
+   * bound. Markers move only to shorter prefixes, so a scan in descending order misses none that moves during a pause.
+   */
+  *latestIn(interval: KeyInterval, hasRecord: boolean): Generator<void, number, undefined> {
+    let latest = 0;
+    for (let range = this.#rangeOf(interval); ; yield) {
+      const markers = this.#read({ ...range, reverse: true, limit: markersPerStep });
+      for (const [, revision] of markers) latest = Math.max(latest, revision);
+      const last = markers[markersPerStep - 1];
+      if (last === undefined) break;
+      range = { ...range, to: last[0] };
+    }
+    if (hasRecord && interval.end === prefixInterval(interval.key).end) return latest;
+    let prefix = '';
+    for (const character of interval.key) {
+      latest = Math.max(latest, this.#at(prefix));
+      prefix += character;
+    }
+    return latest;
+  }
+
+  /** The nearest keys with a record. A key that was written again is its own successor. */
+  #neighborsOf(key: string): [before: string | null, after: string | null] {
+    const { store, keys } = this.#parts;
+    const first = (range: StorageRange): string | null => {
+      for (const { key: name } of store.scan({ ...range, limit: 1 })) return name.slice(keys.userFrom.length);
+      return null;
+    };
+    const name = keys.user(key);
+    return [first({ from: keys.userFrom, to: name, reverse: true }), first({ from: name, to: keys.userTo })];
+  }
+
+  #at(prefix: string): number {
+    return decoded(count, this.#parts.store.get(this.#markers.from + prefix)) ?? 0;
+  }
+
+  #read(range: StorageRange): (readonly [name: string, revision: number])[] {
+    return Array.from(this.#parts.store.scan(range), ({ key, value }) => [key, decoded(count, value)]);
+  }
+
+  #rangeOf({ key, end = '' }: KeyInterval): StorageRange {
+    const { from, to } = this.#markers;
+    return { from: from + key, to: end === '' ? to : from + end };
+  }
+}
+
+/** The length of the common prefix, which never ends inside a surrogate pair. */
+function sharedLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a.codePointAt(length) === b.codePointAt(length)) length++;
+  return length;
+}
