@@ -64,7 +64,12 @@ export interface FrontEndCaller {
    * until an error or {@link FrontEndCall.cancel}. A null `timeoutMs` waits without a limit.
    */
   call(operation: ClientRequest['operation'], timeoutMs: number | null, receiver: FrontEndReceiver): FrontEndCall;
+  /** The same caller, for calls that keep a lock, lease or watch alive. By default, the kind of the operation decides. */
+  whenLimited(action: OverLimit): FrontEndCaller;
 }
+
+/** What happens to a call that exceeds its caller's rate limit: it fails with `RATE_LIMITED`, waits for its turn, or is served at once. */
+export type OverLimit = 'refuse' | 'delay' | 'serve';
 
 export interface FrontEndReceiver {
   onAnswer(answer: Answer): void;
@@ -105,7 +110,11 @@ export interface FrontEndMember {
 /** A front end that is listening. */
 export interface RunningFrontEnd {
   readonly port: number;
-  /** Called after every call has its response. Sends what is still buffered and closes the port; `terminate` follows shortly. */
+  /** Closes the port, and tells the clients to use another node. Requests that are in flight are still served. */
+  drain(): void;
+  /** True once no further request is expected after `drain`, and every request has its response. */
+  isDrained(): boolean;
+  /** Called after every call has its response. Sends what is still buffered; `terminate` follows shortly. */
   stop(): Promise<void>;
   /** Closes the port and all connections at once. */
   terminate(): void;

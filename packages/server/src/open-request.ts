@@ -48,7 +48,8 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   readonly source: RequestSource;
   readonly tag: number;
   readonly request: ClientRequest;
-  readonly arrivedMs: number;
+  /** A delay by the rate limit moves this time, so that it counts neither as load nor against the timeout. */
+  arrivedMs: number;
   /** Filters the responses for the caller; null if it may see everything. */
   show: Show | null = null;
   /** An administrative operation that reached the replica. The audit log records its result. */

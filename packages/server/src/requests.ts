@@ -2,9 +2,11 @@ import { assertPresent, Latencies, Latency, NumberTable } from '@skerry/base';
 import { parseTicket, partitionOf, partitionOfQueue, queueOf, type RequestMessage } from '@skerry/protocol';
 import { type Answer, type ClientRequest, type NodeAnswer, type Effects, type RequestHandle } from '@skerry/replica';
 import { isAdministration, keysNamedBy } from './access/decide.ts';
+import { Delays } from './access/delays.ts';
 import { authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
 import { OpenChanges } from './access/open-changes.ts';
+import { overLimitOf } from './access/rate-limit.ts';
 import { noRights } from './access/rights.ts';
 import type { Caller } from './access/table.ts';
 import { WatchRights, type OpenWatch } from './access/watch-rights.ts';
@@ -64,6 +66,15 @@ export class OpenRequests {
   readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
   readonly #watches = new WatchRights((watch) => this.#restart(watch));
   readonly #changes = new OpenChanges();
+  readonly #delays = new Delays<OpenRequest>({
+    nowMs: () => this.#options.access.nowMs(),
+    later: (delayMs, run) => this.#options.later(delayMs, run),
+    start: (open) => {
+      open.phase = 'started';
+      open.arrivedMs = this.#options.nowMs();
+      this.#enqueue(open);
+    },
+  });
   /** From the request to its response, by operation. Watches have none. */
   readonly latencies: Latencies = new Latencies();
   readonly queueTime: Latency = new Latency();
@@ -176,6 +187,16 @@ export class OpenRequests {
     const { source, request } = open;
     this.#open.set(open.handle, open);
     source.add(open);
+    const mayWait = (source.caller?.overLimit ?? overLimitOf(request.operation)) === 'delay';
+    const meter = mayWait ? (source.caller?.meter() ?? null) : null;
+    if (meter === null) return this.#enqueue(open);
+    if (this.#delays.count >= this.#options.limits.requestsOpenMax) return this.#respondSoon(open.handle, queueFull);
+    open.phase = 'queued';
+    this.#delays.add(open, meter);
+  }
+
+  #enqueue(open: OpenRequest): void {
+    const { source, request } = open;
     const id = source.caller === null ? null : queueOf(request.operation, this.#partitionOf(request));
     if (id === null) return this.#authorize(open, open.arrivedMs);
     if (source.flows !== (this.#lastFlows ?? source.flows)) this.#sharedUntilMs = open.arrivedMs + sharedMs;
@@ -292,7 +313,9 @@ export class OpenRequests {
       if (kind === 'watch') this.#watches.remove(handle);
       this.latencies.observe(kind, nowMs - open.arrivedMs);
       const meter = caller?.meter() ?? null;
-      if (meter?.countsBytes === true) meter.spend(answerBytes(answer));
+      // Refusals and renewals can arrive at any rate, so a debt for them would never be paid off.
+      if (meter?.countsBytes === true && answer.kind !== 'error' && overLimitOf(open.request.operation) !== 'serve')
+        meter.spend(answerBytes(answer));
     }
     const shown = show === null ? answer : show(answer, caller?.rights() ?? noRights);
     if (shown !== null) owner.onAnswer(open.tag, shown.kind === 'watch' ? this.#watches.tagged(handle, shown) : shown);
@@ -304,6 +327,7 @@ export class OpenRequests {
     this.#open.delete(open.handle);
     source.open.remove(open);
     if (request.operation.kind === 'changes') this.#changes.remove(open.handle);
+    if (open.phase === 'queued') this.#delays.remove(open);
     flow?.queue.remove(open, flow, servedMs);
     if (open.isAudited) this.#options.access.audit?.ended(source.caller?.name ?? '', request.operation, answer);
   }

@@ -2,7 +2,7 @@ import { withGrantRecord, type Answer, type ClientRequest } from '@skerry/replic
 import type { Audit } from './audit.ts';
 import { decide, type Decision, type Show } from './decide.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
-import { bytesIn } from './rate-limit.ts';
+import { bytesIn, overLimitOf } from './rate-limit.ts';
 import { noRights } from './rights.ts';
 import type { Caller } from './table.ts';
 
@@ -85,21 +85,16 @@ function announce(decision: Decision, { request, caller, audit }: Asked): Judgem
   return { answer: { kind: 'error', code: 'FORBIDDEN', detail: `${caller.name}: ${decision.why}` } };
 }
 
-const neverTooMuch: ReadonlySet<ClientRequest['operation']['kind']> = new Set([
-  'leaseKeepAlive',
-  'leaseRevoke',
-  'renewLeases',
-  // The holder of a global lock reads the voters with each renewal.
-  'voters',
-]);
-
-/** Why the request comes too early; null: it does not. */
+/** Counts the request against its caller's rate limit. Returns the reason for a refusal, or null. */
 function count({ operation }: ClientRequest, caller: Caller, nowMs: () => number): string | null {
   const meter = caller.meter();
   if (meter === null) return null;
-  // Whoever asks too much does not lose its locks for it.
-  // The response to a renewal in the Consul API describes the session, which takes a read of that one lease.
-  const isOneLease = operation.kind === 'leases' && !operation.prefix && operation.limit === 0;
-  const always = neverTooMuch.has(operation.kind) || isOneLease;
-  return meter.enter(meter.countsBytes ? bytesIn(operation) : 0, nowMs(), { always });
+  const overLimit = caller.overLimit ?? overLimitOf(operation);
+  // Such a request was counted when its turn came.
+  if (overLimit === 'delay') return null;
+  const bytes = meter.countsBytes ? bytesIn(operation) : 0;
+  if (overLimit === 'refuse') return meter.enter(bytes, nowMs());
+  // Renewals leave no debt, which would grow without a bound and lock their caller out.
+  if (!meter.hasDelayed) meter.take(bytes, nowMs());
+  return null;
 }

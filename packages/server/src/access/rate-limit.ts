@@ -1,3 +1,4 @@
+import type { ClientRequest, OverLimit } from '@skerry/protocol';
 import { z } from 'zod';
 
 /** What one caller may ask of one node. What is absent is not limited. */
@@ -58,6 +59,8 @@ export class Meter {
   #bytes: Bucket | null = null;
   /** Requests that were refused. */
   refused = 0;
+  /** Delayed requests wait for their turn. No other request takes from the buckets meanwhile, or they could wait forever. */
+  hasDelayed = false;
 
   /** What was taken under the same limit stays taken. */
   setLimit({ requestsPerSecond, bytesPerSecond }: RateLimit, nowMs: number): void {
@@ -73,20 +76,24 @@ export class Meter {
     return this.#bytes !== null;
   }
 
-  /** Counts a request; null: it may pass. `always`: it passes whatever was asked before, and is counted all the same. */
-  enter(bytes: number, nowMs: number, { always = false }: { readonly always?: boolean } = {}): string | null {
-    const requestsMs = this.#requests?.waitMs(1, nowMs) ?? 0;
-    const waitMs = Math.max(requestsMs, this.#bytes?.waitMs(bytes, nowMs) ?? 0);
-    if (waitMs === 0 || always) {
-      this.#requests?.take(1);
-      this.#bytes?.take(bytes);
-      return null;
-    }
+  /** Counts a request if the limit has room for it, and returns 0. Otherwise it returns the milliseconds until there is room. */
+  take(bytes: number, nowMs: number): number {
+    const waitMs = this.waitMs(nowMs, bytes);
+    if (waitMs > 0) return waitMs;
+    this.#requests?.take(1);
+    this.#bytes?.take(bytes);
+    return 0;
+  }
+
+  /** Counts a request that may be refused. Returns the reason for the refusal, or null. */
+  enter(bytes: number, nowMs: number): string | null {
+    const waitMs = this.hasDelayed ? Math.max(1, this.waitMs(nowMs, bytes)) : this.take(bytes, nowMs);
+    if (waitMs === 0) return null;
     this.refused++;
     const limit =
-      requestsMs > 0
+      this.#bytes === null || (this.#requests?.waitMs(1, nowMs) ?? 0) > 0
         ? `${this.#requests?.perSecond} requests per second`
-        : `${this.#bytes?.perSecond} bytes per second`;
+        : `${this.#bytes.perSecond} bytes per second`;
     return `the rate limit is ${limit} on each node; retry in ${waitMs} ms`;
   }
 
@@ -96,8 +103,28 @@ export class Meter {
   }
 
   /** How long until the next request may pass. */
-  waitMs(nowMs: number): number {
-    return Math.max(this.#requests?.waitMs(1, nowMs) ?? 0, this.#bytes?.waitMs(1, nowMs) ?? 0);
+  waitMs(nowMs: number, bytes = 1): number {
+    return Math.max(this.#requests?.waitMs(1, nowMs) ?? 0, this.#bytes?.waitMs(bytes, nowMs) ?? 0);
+  }
+}
+
+/** What happens to a request above the limit. A limit must never cost its caller a lock, a lease or a watch. */
+export function overLimitOf(operation: ClientRequest['operation']): OverLimit {
+  switch (operation.kind) {
+    // A late renewal is as bad as a refused one. The holder of a global lock reads the voters with each renewal.
+    case 'leaseKeepAlive':
+    case 'renewLeases':
+    case 'leaseRevoke':
+    case 'voters':
+      return 'serve';
+    case 'watch':
+    case 'changes':
+      return 'delay';
+    // The response to a renewal in the Consul API describes the session, which takes a read of that one lease.
+    case 'leases':
+      return !operation.prefix && operation.limit === 0 ? 'serve' : 'refuse';
+    default:
+      return 'refuse';
   }
 }
 

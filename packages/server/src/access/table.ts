@@ -1,4 +1,5 @@
 import { tokenReadings } from '@skerry/base';
+import type { OverLimit } from '@skerry/protocol';
 import type { WatchEvent } from '@skerry/replica';
 import { largestLimit, Meter, type RateLimit } from './rate-limit.ts';
 import {
@@ -27,6 +28,8 @@ export interface Caller {
   problem(): string | null;
   /** What it has asked of late; null: it may ask as much as it likes. */
   meter(): Meter | null;
+  /** What happens to its requests above the rate limit. By default, the kind of the operation decides. */
+  readonly overLimit?: OverLimit;
 }
 
 /** Whoever asks where there are no rules: everything but the keys of the system itself. */

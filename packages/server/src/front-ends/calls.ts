@@ -34,6 +34,7 @@ export class FrontEndCalls {
   readonly #calls = new LinkedList<Call>();
   readonly #watches = new LinkedList<Call>();
   #absence: Absence | null = starting;
+  #refusesWatches = false;
 
   constructor(options: FrontEndCallsOptions) {
     this.#options = options;
@@ -58,6 +59,8 @@ export class FrontEndCalls {
     return {
       problem: () => caller.problem(),
       call: (operation, timeoutMs, receiver) => this.#call(caller, { operation, timeoutMs }, receiver),
+      // The prototype keeps the caller's getters live.
+      whenLimited: (overLimit) => this.callerFor(Object.create(caller, { overLimit: { value: overLimit } }) as Caller),
     };
   }
 
@@ -68,6 +71,12 @@ export class FrontEndCalls {
   turnAway(absence: Absence): void {
     if (this.#absence !== stopping) this.#absence = absence;
     for (const watch of this.#watches.all()) watch.refuse(absence);
+  }
+
+  /** Ends the calls that wait for a change, and refuses new ones. Other calls are served until {@link stop}. */
+  drain(): void {
+    this.#refusesWatches = true;
+    for (const call of [...this.#watches.all(), ...this.#calls.all()]) if (call.waitsForChange) call.refuse(stopping);
   }
 
   /** Ends the watches, and the calls that are still open after `drainMs`. */
@@ -82,7 +91,8 @@ export class FrontEndCalls {
     const { requests, countRequest } = this.#options;
     countRequest(operation.kind);
     const call = new Call(this.#options, isWatch(operation) ? this.#watches : this.#calls, receiver);
-    const absence = this.#absence;
+    call.waitsForChange = isWatch(operation) || (operation.kind === 'leases' && operation.waitAbove !== undefined);
+    const absence = this.#refusesWatches && call.waitsForChange ? stopping : this.#absence;
     if (absence !== null) queueMicrotask(() => call.refuse(absence));
     else if (isWrite(operation)) {
       // A front end requires a region with one partition.
@@ -104,6 +114,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   /** Null if the call was refused before it reached the request path. */
   handle: RequestHandle | null = null;
   write: PooledWrite | null = null;
+  waitsForChange = false;
   /** Null once the call has ended. */
   list: LinkedList<Call> | null = null;
   previous: Call | null = null;
