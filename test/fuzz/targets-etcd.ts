@@ -73,7 +73,14 @@ function translate(route: Route, request: unknown): void {
   const ignore = (): void => {};
   const call = { member, caller: new FakeNode().host.callerOf(null), hasToken: false, timeoutMs: 1, end: ignore };
   if (route.kind === 'unary') {
-    const unary: UnaryCall<unknown, unknown> = { ...call, request, ask: ignore, useToken: ignore, respond: ignore };
+    const unary: UnaryCall<unknown, unknown> = {
+      ...call,
+      request,
+      ask: ignore,
+      useCaller: ignore,
+      onEnd: ignore,
+      respond: ignore,
+    };
     route.serve(unary);
   } else {
     const stream = { ...call, connection: { watchCount: 0 }, isCongested: false, send: ignore, readRequests: ignore };

@@ -7,7 +7,7 @@ import {
   type KeyState,
   type RangeOperation,
 } from '@skerry/api';
-import { assertPresent, emptyBytes } from '@skerry/base';
+import { assertPresent, emptyBytes, utf8Length } from '@skerry/base';
 import {
   checkDatacenter,
   confirmed,
@@ -39,11 +39,13 @@ export async function getKeys(request: ConsulRequest): Promise<Reply> {
   checkDatacenter(request, { isStaleKeyRead: options.isStale });
   const interval = isList ? prefixInterval(key) : { key };
   if (options.index > 0) await untilChanged(request, interval, options);
-  const { entries, index, contact } = await read(
-    request,
-    isKeyList ? { ...interval, keysOnly: true } : interval,
-    options,
-  );
+  const selection = isKeyList ? { ...interval, keysOnly: true as const } : interval;
+  const { entries, index, contact } = await read(request, selection, options).catch(async (error: unknown) => {
+    const isLimited = error instanceof ConsulError && error.status === 429;
+    if (!isLimited || !options.isConsistent || !(await monitorsLock(request, interval))) throw error;
+    request.node.whenLimited('delay');
+    return read(request, selection, options);
+  });
 
   const headers = readHeaders(index, contact);
   const heldBytes = entries.reduce((sum, entry) => sum + keyStateBytes(entry), 0);
@@ -79,16 +81,33 @@ export async function deleteKeys(request: ConsulRequest): Promise<Reply> {
 
 /** Returns when the interval's index exceeds the client's, one of its keys changes, or the wait ends. */
 async function untilChanged(request: ConsulRequest, interval: KeyInterval, options: ReadOptions): Promise<void> {
+  const startedMs = performance.now();
+  // A lock holder takes any error for the loss of its lock. The query waits for its turn once, and counts as one request.
+  request.node.whenLimited('delay');
   const { index, revision } = await read(request, { ...interval, countOnly: true }, options);
+  request.node.whenLimited('serve');
   if (index > options.index) return;
   // A node without a leader would miss changes. The read that follows tells the client so, unless it may be stale.
   const { consistent, orStale } = rangeOf(request, interval, options);
   const needsLeader = consistent && orStale !== true;
   await request.node.block(
     { kind: 'changes', ...interval, fromRevision: revision + 1, keysOnly: true, filtered: true },
-    options.waitMs,
+    Math.max(0, options.waitMs - (performance.now() - startedMs)),
     (page) => page.kind !== 'changes' || page.events.length > 0 || (needsLeader && page.behind === true),
   );
+}
+
+/**
+ * Consul's locks and semaphores begin to monitor their key with a `consistent` read that has no index yet. This tells such a read from
+ * others by the lock: a key that a session holds, or the coordination key of a semaphore under the prefix.
+ */
+async function monitorsLock({ node, host }: ConsulRequest, { key, end }: KeyInterval): Promise<boolean> {
+  const lockKey = end === undefined ? key : `${key.replace(/\/$/, '')}/.lock`;
+  if (utf8Length(lockKey) > host.limits().keyBytesMax) return false;
+  node.whenLimited('serve');
+  const options = { consistent: true, staleReadPrefixes: [], filtered: true };
+  const { entries } = await node.read('range', rangeOperation({ key: lockKey, keysOnly: true }, options));
+  return entries.some(({ lease }) => end !== undefined || lease !== undefined);
 }
 
 async function read(request: ConsulRequest, selection: IntervalRead, options: ReadOptions): Promise<ReadResult> {

@@ -1,4 +1,4 @@
-import type { Answer, ClientRequest, FrontEndCaller } from '@skerry/api';
+import type { Answer, ClientRequest, FrontEndCaller, OverLimit } from '@skerry/api';
 import { assert } from '@skerry/base';
 import { ConsulError, errorOf, noLeader, undecided } from './errors.ts';
 
@@ -33,7 +33,7 @@ export class BlockingQueries {
 
 /** Makes the calls of one HTTP request to the node, one at a time. Errors and timeouts reject with a {@link ConsulError}. */
 export class NodeCalls {
-  readonly #caller: FrontEndCaller;
+  #caller: FrontEndCaller;
   readonly #blocking: BlockingQueries;
   readonly #owner: string;
   #isAbandoned = false;
@@ -43,6 +43,11 @@ export class NodeCalls {
     this.#caller = caller;
     this.#blocking = blocking;
     this.#owner = owner;
+  }
+
+  /** Sets what happens to the request's further calls if they exceed the rate limit. */
+  whenLimited(action: OverLimit): void {
+    this.#caller = this.#caller.whenLimited(action);
   }
 
   /** `kind` is that of the expected response. */
@@ -72,7 +77,8 @@ export class NodeCalls {
         { timeoutMs: null, waitMs: waitMs * (1 + Math.random() / 16) },
         isAwaited,
       );
-      if (answer?.kind === 'error') throw errorOf(answer);
+      // A node that shuts down ends the wait early. A lock holder would take an error for the loss of its lock.
+      if (answer?.kind === 'error' && answer.code !== 'STOPPING') throw errorOf(answer);
     } finally {
       this.#blocking.leave(this.#owner);
     }

@@ -1,5 +1,5 @@
 import type { FrontEndHost, RunningFrontEnd } from '@skerry/api';
-import { listen, makeServer, Pipelines, type ServerTls } from '@skerry/sockets';
+import { Http1Shutdown, listen, makeServer, Pipelines, type ServerTls } from '@skerry/sockets';
 import { Handler } from './handler.ts';
 
 export interface ConsulAddress {
@@ -28,11 +28,14 @@ export async function startConsul(host: FrontEndHost, address: ConsulAddress): P
   }, address.tls);
   server.keepAliveTimeout = idleMsMax;
   server.maxConnections = connectionsMax;
+  const shutdown = new Http1Shutdown(server);
   const port = await listen(server, address);
   // Accepting a connection can fail, for example without free file descriptors. That must not stop the node.
   server.on('error', (error) => host.logError(error));
   return {
     port,
+    drain: () => shutdown.begin(),
+    isDrained: () => shutdown.isDrained,
     stop: () => new Promise((resolve) => server.close(() => resolve())),
     terminate: () => {
       server.close();

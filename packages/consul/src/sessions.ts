@@ -69,12 +69,14 @@ async function read(
   { options, ofNode }: { readonly options: ReadOptions; readonly ofNode?: string },
 ): Promise<Reply> {
   const operation = { kind: 'leases', ...selection, after: '' } as const;
-  if (options.index > 0)
+  if (options.index > 0) {
+    node.whenLimited('delay');
     await node.block(
       { ...operation, limit: 0, consistent: false, waitAbove: options.index },
       options.waitMs,
       () => true,
     );
+  }
   const contact = contactOf(host, options);
   const json: Json[] = [];
   let heldBytes = 0;

@@ -1,14 +1,19 @@
-// Writes src/generated/rpc.ts from the Protocol Buffers definitions in the package `etcd3`: a type and a JSON schema for every
-// message, decoders for requests, encoders for responses, and the table of methods. Every install runs it.
+// Writes src/generated/rpc.ts from the Protocol Buffers definitions in the package `etcd3` and in this directory: a type and a
+// JSON schema for every message, decoders for requests, encoders for responses, and the table of methods. Every install runs it.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
 
 /** @import { Enum, Field, Method, Type } from 'protobufjs' */
 
-const definitions = createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto');
+const definitions = [
+  createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto'),
+  ...['lock.proto', 'health.proto'].map((file) => fileURLToPath(new URL(file, import.meta.url))),
+];
 const root = new protobuf.Root().loadSync(definitions, { keepCase: true }).resolveAll();
-const methods = /** @type {protobuf.Namespace} */ (root.lookup('etcdserverpb')).nestedArray
+const methods = ['etcdserverpb', 'v3lockpb', 'grpc.health.v1']
+  .flatMap((name) => /** @type {protobuf.Namespace} */ (root.lookup(name)).nestedArray)
   .filter((each) => each instanceof protobuf.Service)
   .flatMap((service) => service.methodsArray);
 
@@ -148,16 +153,19 @@ function enumValuesOf(type) {
   });
 }
 
+/** Two services have a method `Watch`. @param {Method} method */
+const keyOf = ({ name, parent }) => (parent?.name === 'Health' ? `Health${name}` : name);
+
 /** @param {Method} method */
 function methodOf(method) {
   const http = method.parsedOptions?.[0]?.['(google.api.http)'];
   const description = {
     path: `/${method.parent?.fullName.slice(1)}/${method.name}`,
-    httpPaths: [http.post, http.additional_bindings?.post].filter((path) => path !== undefined),
+    httpPaths: [http?.post, http?.additional_bindings?.post].filter((path) => path !== undefined),
     request: method.requestType,
     response: method.responseType,
   };
-  return `${method.name}: { ...${JSON.stringify(description)}, decode: decode${method.requestType}, encode: encode${method.responseType} },`;
+  return `${keyOf(method)}: { ...${JSON.stringify(description)}, decode: decode${method.requestType}, encode: encode${method.responseType} },`;
 }
 
 const requests = [...reachable(methods.map((method) => method.resolvedRequestType))];
@@ -179,7 +187,7 @@ ${[...requests, ...responses].map(schemaOf).join('\n')}
 };
 
 export const methods: {
-${methods.map((method) => `readonly ${method.name}: Method<${method.requestType}, ${method.responseType}>;`).join('\n')}
+${methods.map((method) => `readonly ${keyOf(method)}: Method<${method.requestType}, ${method.responseType}>;`).join('\n')}
 } = {
 ${methods.map(methodOf).join('\n')}
 };

@@ -2,6 +2,7 @@ import { errorEntry, type Answer, type ErrorCode, type Outcome } from '@skerry/a
 
 /** The gRPC status codes in use, each with the HTTP status that the JSON gateway gives it. */
 const statuses = {
+  UNKNOWN: { grpc: 2, http: 500 },
   INVALID_ARGUMENT: { grpc: 3, http: 400 },
   DEADLINE_EXCEEDED: { grpc: 4, http: 504 },
   NOT_FOUND: { grpc: 5, http: 404 },

@@ -150,12 +150,35 @@ describe('a gRPC call', () => {
   });
 });
 
+describe('the health service', () => {
+  test('reports a serving node even without a leader, and knows only the empty service name', async () => {
+    await start();
+    node.leader = null;
+    expect(await client.call('HealthCheck', {})).toMatchObject({ code: 0, responses: [{ status: 1 }] });
+    expect((await client.call('HealthList', {})).responses).toEqual([{ statuses: [{ value: { status: 1 } }] }]);
+    expect(await client.call('HealthCheck', { service: 'other' })).toMatchObject({ code: 5 });
+    expect(await client.open('HealthWatch').send({ service: 'other' }).received(1)).toEqual([{ status: 3 }]);
+    expect(node.calls).toEqual([]);
+  });
+
+  test('sends each change of the status, from the start of the node to its shutdown', async () => {
+    await start();
+    node.absence = 'the node is starting';
+    const watch = client.open('HealthWatch').send({});
+    watch.stream.end();
+    await watch.received(1);
+    node.absence = null;
+    vi.advanceTimersByTime(1_000);
+    running.drain();
+    expect(await watch.ended).toMatchObject({ code: 14, responses: [{ status: 2 }, { status: 1 }, { status: 2 }] });
+  });
+});
+
 describe('a call that Skerry does not support', () => {
   const served = new Set<unknown>(routes.map(({ method }) => method));
   const refused = (Object.keys(methods) as MethodName[]).filter((name) => !served.has(methods[name]));
   const newer = [
     ['/etcdserverpb.KV/RangeStream', '/v3/kv/rangestream'],
-    ['/v3lockpb.Lock/Lock', '/v3/lock/lock'],
     ['/v3electionpb.Election/Campaign', '/v3beta/election/campaign'],
     ['/v2/keys', '/v2/keys/a'],
   ];
@@ -168,7 +191,10 @@ describe('a call that Skerry does not support', () => {
     ]) {
       const { code, message } = await client.call('Hash', {}, { ':path': path });
       expect([path, code, message]).toEqual([path, 12, expect.stringMatching(/^skerry: .+[;,] /)]);
-      expect(await resultOf(post(httpPath).end('{}'))).toEqual([501, JSON.stringify({ code, message })]);
+      expect(await resultOf(post(httpPath).end('{}'))).toEqual([
+        501,
+        JSON.stringify({ error: message, code, message }),
+      ]);
     }
     expect(await client.call('Alarm', { action: 2 })).toMatchObject({ code: 12 });
     expect(node.calls).toEqual([]);
@@ -314,7 +340,7 @@ describe('the JSON gateway', () => {
       { result: { created: true } },
       { result: { created: true, watch_id: '1' } },
       { result: { events: [{ type: 'DELETE' }] } },
-      { error: { code: 14, message: 'etcdserver: server stopped' } },
+      { error: { code: 14, grpc_code: 14, http_code: 503, message: 'etcdserver: server stopped' } },
     ]);
   });
 

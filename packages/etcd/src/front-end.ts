@@ -41,6 +41,12 @@ export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promi
   }, tickMs).unref();
   return {
     port,
+    drain: () => {
+      member.isDraining = true;
+      server.drain();
+      for (const [, call] of calls.entries()) call.endIfStream();
+    },
+    isDrained: () => server.isDrained && ![...calls.entries()].some(([, call]) => call.isOpen),
     stop: () => {
       for (const [, call] of calls.entries()) call.end(knownError('stopped'));
       return server.close();

@@ -13,6 +13,8 @@ const raftFreshMs = 50;
 export class Member {
   readonly host: FrontEndHost;
   readonly id: number;
+  /** The node is shutting down, and serves only the unary calls that were in flight. */
+  isDraining = false;
   readonly #clusterId: number;
   /** The highest term seen. Patroni rejects a response whose term is below an earlier one. */
   #term = 0;
@@ -23,6 +25,11 @@ export class Member {
     this.host = host;
     this.id = this.idOf(host.node);
     this.#clusterId = idOfNames(host.cluster, host.region);
+  }
+
+  /** Why clients should use another node, or null. */
+  unavailable(): string | null {
+    return this.isDraining ? 'the node is shutting down' : this.host.unavailable();
   }
 
   idOf(node: string): number {

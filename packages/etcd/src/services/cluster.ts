@@ -93,7 +93,8 @@ export function authenticate(call: UnaryCall<AuthenticateRequest, AuthenticateRe
   const absence = host.unavailable();
   if (absence !== null) throw knownError('stopped', absence);
   if (!host.isAccessControlled()) throw knownError('authenticationOff');
-  call.useToken(request.password);
+  // The Go client authenticates before each keep-alive stream, so a refusal or a long delay would cost it its leases.
+  call.useCaller(host.callerOf(request.password).whenLimited('serve'));
   call.ask(
     revisionProbe(false),
     (_, answer: AnswerOf<'range' | 'error'>) => {

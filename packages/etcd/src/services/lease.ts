@@ -1,5 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { leaseNumber, leaseTtlMsMax, noKey, type Answer, type FrontEndCall, type LeasesAnswer } from '@skerry/api';
+import {
+  leaseNumber,
+  leaseTtlMsMax,
+  noKey,
+  type Answer,
+  type FrontEndCall,
+  type FrontEndCaller,
+  type LeasesAnswer,
+} from '@skerry/api';
 import { checkOutcome, errorOf, knownError } from '../errors.ts';
 import type {
   LeaseGrantRequest,
@@ -34,7 +42,7 @@ export function leaseGrant(call: UnaryCall<LeaseGrantRequest, LeaseGrantResponse
 }
 
 /** Below 2^53, so that clients that read JSON numbers as doubles do not round it. */
-function newLeaseId(): bigint {
+export function newLeaseId(): bigint {
   return randomBytes(8).readBigUInt64BE() >> 11n || 1n;
 }
 
@@ -93,11 +101,14 @@ interface Renewal {
 /** One `LeaseKeepAlive` call. It renews leases concurrently, and responds in the order of the requests. */
 export class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
   readonly #call: StreamCall<LeaseKeepAliveResponse>;
+  /** One refused call would end the stream, and with it the renewals of all its leases. */
+  readonly #caller: FrontEndCaller;
   readonly #renewals: Renewal[] = [];
   #hasMoreRequests = true;
 
   constructor(call: StreamCall<LeaseKeepAliveResponse>) {
     this.#call = call;
+    this.#caller = call.caller.whenLimited('serve');
   }
 
   get isBusy(): boolean {
@@ -122,8 +133,8 @@ export class KeepAliveStream implements StreamHandler<LeaseKeepAliveRequest> {
   }
 
   #ask(renewal: Renewal, operation: Operation): void {
-    const { caller, member, timeoutMs } = this.#call;
-    renewal.operation = caller.call(operation, timeoutMs, {
+    const { member, timeoutMs } = this.#call;
+    renewal.operation = this.#caller.call(operation, timeoutMs, {
       onAnswer: (answer) => {
         try {
           this.#onAnswer(renewal, answer);

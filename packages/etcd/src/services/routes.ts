@@ -2,7 +2,9 @@ import type { Method } from '../codec/schema.ts';
 import { refusal, type EtcdError } from '../errors.ts';
 import { methods } from '../generated/rpc.ts';
 import { alarm, authenticate, authStatus, defragment, memberList, status } from './cluster.ts';
+import { healthCheck, healthList, HealthStream } from './health.ts';
 import { KeepAliveStream, leaseGrant, leaseLeases, leaseRevoke, leaseTimeToLive } from './lease.ts';
+import { lock, unlock } from './lock.ts';
 import { range } from './range.ts';
 import type { Route, StreamCall, StreamHandler, UnaryCall } from './service.ts';
 import { txn } from './txn.ts';
@@ -42,6 +44,11 @@ export const routes: readonly Route[] = [
   unary(methods.Defragment, defragment),
   unary(methods.AuthStatus, authStatus),
   unary(methods.Authenticate, authenticate),
+  unary(methods.Lock, lock),
+  unary(methods.Unlock, unlock),
+  unary(methods.HealthCheck, healthCheck),
+  unary(methods.HealthList, healthList),
+  stream(methods.HealthWatch, (call) => new HealthStream(call)),
 ];
 
 export const grpcRoutes: ReadonlyMap<string, Route> = new Map(routes.map((route) => [route.method.path, route]));
@@ -73,8 +80,8 @@ const refusals: readonly (readonly [RegExp, string])[] = [
     'etcd versions do not apply to Skerry, so there is no downgrade',
   ],
   [
-    /^\/v3(lock|election)pb\.|^\/v3\/(lock|election)\//,
-    "the Lock and Election services are not supported; use your client's own locks and elections",
+    /^\/v3electionpb\.|^\/v3\/election\//,
+    "the Election service is not supported; use your client's own elections, or the Lock service",
   ],
 ];
 

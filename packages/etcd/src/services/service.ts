@@ -25,8 +25,10 @@ export interface UnaryCall<Request, Response> extends ServedCall {
     next: (call: UnaryCall<Request, Response>, answer: Result) => void,
     expected?: ErrorCode,
   ): void;
-  /** Later operations use this token instead of the one that the call came with. */
-  useToken(token: string): void;
+  /** Later operations use this caller, which has a token, instead of the one that the call came with. */
+  useCaller(caller: FrontEndCaller): void;
+  /** Calls `listener` when the call ends for any reason, such as a client that has gone. */
+  onEnd(listener: () => void): void;
   respond(response: Response): void;
 }
 
@@ -47,6 +49,8 @@ export interface StreamHandler<Request> {
   /** The client sends no more requests. */
   onRequestsEnd(): void;
   onDrain(): void;
+  /** Is called twice a second, and once more before a stop ends the call. */
+  onTick?(): void;
   /** The call has ended, for any reason. */
   onEnd(): void;
 }

@@ -146,7 +146,7 @@ export class WatchStream implements StreamHandler<WatchRequest> {
   /** Sends a response for which no page supplies the revision. */
   #sendWithHeader(response: WatchResponse): void {
     const { caller, member, timeoutMs } = this.#call;
-    this.#awaited = caller.call(revisionProbe(false), timeoutMs, {
+    this.#awaited = caller.whenLimited('serve').call(revisionProbe(false), timeoutMs, {
       onAnswer: (answer) => {
         const revision = (answer.kind === 'range' ? answer.summary?.revision : undefined) ?? 0;
         this.#call.send({ ...response, header: member.header(revision) });

@@ -53,7 +53,7 @@ export function deleteRange(call: UnaryCall<DeleteRangeRequest, DeleteRangeRespo
   });
 }
 
-export function checkDelete({ key }: DeleteRangeRequest): void {
+export function checkDelete({ key }: Pick<DeleteRangeRequest, 'key'>): void {
   if (key.length === 0) throw knownError('emptyKey');
 }
 

@@ -4,6 +4,7 @@ import type {
   ChangeEvent,
   ChangesAnswer,
   FrontEndCall,
+  FrontEndCaller,
   FrontEndHost,
   FrontEndLimits,
   FrontEndReceiver,
@@ -58,6 +59,7 @@ export class FakeNode {
   readonly host: FrontEndHost;
   readonly #events = new EventEmitter();
   leader: string | null = 'a';
+  absence: string | null = null;
 
   constructor(limits: Partial<FrontEndLimits> = {}) {
     const allLimits = {
@@ -82,17 +84,9 @@ export class FakeNode {
       limits: () => allLimits,
       staleReadPrefixes: () => [],
       isAccessControlled: () => false,
-      callerOf: (token) => ({
-        problem: () => null,
-        call: (operation, timeoutMs, receiver) => {
-          const call = new FakeCall({ operation, timeoutMs, token }, receiver, this.#events);
-          this.calls.push(call);
-          this.#events.emit('change');
-          return call;
-        },
-      }),
+      callerOf: (token) => this.#callerOf(token),
       foreignOrigin: ({ headers }) => (headers['origin'] === 'http://foreign.test' ? 'a foreign page' : null),
-      unavailable: () => null,
+      unavailable: () => this.absence,
       raft: () => ({ term: 3, leader: this.leader, commitIndex: 1, appliedIndex: 1 }),
       leaderContact: () => ({ hasLeader: this.leader !== null, stalenessMs: 0 }),
       members: () => [],
@@ -111,6 +105,19 @@ export class FakeNode {
   async call(index: number): Promise<FakeCall> {
     await this.until(() => this.calls.length > index);
     return this.calls[index] as FakeCall;
+  }
+
+  #callerOf(token: string | null): FrontEndCaller {
+    return {
+      problem: () => null,
+      call: (operation, timeoutMs, receiver) => {
+        const call = new FakeCall({ operation, timeoutMs, token }, receiver, this.#events);
+        this.calls.push(call);
+        this.#events.emit('change');
+        return call;
+      },
+      whenLimited: () => this.#callerOf(token),
+    };
   }
 }
 

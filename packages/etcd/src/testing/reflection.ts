@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
 
 // protobufjs' own codec, which shares no code with the generated one above the level of varints.
@@ -10,8 +11,12 @@ const long = createRequire(require.resolve('protobufjs'))('long') as { readonly 
 protobuf.util.Long = long.default ?? protobuf.util.Long;
 protobuf.configure();
 
+const ownFiles = ['lock', 'health'].map((name) =>
+  fileURLToPath(new URL(`../../codegen/${name}.proto`, import.meta.url)),
+);
+
 export const definitions = new protobuf.Root()
-  .loadSync(require.resolve('etcd3/proto/rpc.proto'), { keepCase: true })
+  .loadSync([require.resolve('etcd3/proto/rpc.proto'), ...ownFiles], { keepCase: true })
   .resolveAll();
 
 /** A message with the field names of the definitions. Bytes are in base64, and 64-bit integers are strings, as in JSON. */

@@ -65,6 +65,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   #operation: FrontEndCall | null = null;
   #next: ((call: this, answer: never) => void) | null = null;
   #expected: ErrorCode | undefined = undefined;
+  #endListener: (() => void) | null = null;
   /** `ended`: the service sends nothing more. `closed`: the client has it all, or is gone. */
   #phase: 'open' | 'ended' | 'closed' = 'open';
   /** `ended`: the client sends nothing more. `done`: the service needs nothing more. */
@@ -104,10 +105,23 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     return this.#unreadBytes > congestedBytes;
   }
 
+  get isOpen(): boolean {
+    return this.#phase === 'open';
+  }
+
   start(): void {
     this.#calls.set(this.#id, this);
     if (this.#requiresLeader && this.member.raft().leader === null) this.end(knownError('noLeader'));
-    else if (this.route.kind === 'stream') this.#handler = this.route.open(this);
+    else if (this.route.kind === 'unary') return;
+    else if (this.member.isDraining) this.end(knownError('stopped'));
+    else this.#handler = this.route.open(this);
+  }
+
+  /** Ends a stream, which its client then resumes on another node. */
+  endIfStream(): void {
+    if (this.#handler === null) return;
+    this.#handler.onTick?.();
+    this.end(knownError('stopped'));
   }
 
   onData(chunk: Buffer): void {
@@ -132,6 +146,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
 
   /** Enforces the time limits. One timer serves all calls. */
   onTick(elapsedMs: number): void {
+    this.#handler?.onTick?.();
     const isReceiving = this.route.kind === 'unary' ? this.request === null : this.#isLargeRequest;
     const waitsForClient = this.#phase === 'ended' || this.#unreadBytes > 0 || isReceiving;
     this.#stalledMs = waitsForClient ? this.#stalledMs + elapsedMs : 0;
@@ -155,9 +170,13 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     }
   }
 
-  useToken(token: string): void {
-    this.caller = this.connection.callerOf(token);
+  useCaller(caller: FrontEndCaller): void {
+    this.caller = caller;
     this.hasToken = true;
+  }
+
+  onEnd(listener: () => void): void {
+    this.#endListener = listener;
   }
 
   ask(operation: Operation, next: (call: this, answer: never) => void, expected?: ErrorCode): void {
@@ -282,6 +301,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     }
     this.#operation?.cancel();
     handler?.onEnd();
+    this.#endListener?.();
     this.#endLargeRequest();
   }
 }

@@ -1,3 +1,4 @@
+import { STATUS_CODES } from 'node:http';
 import { jsonOfResponse, requestOfJson } from '../codec/json.ts';
 import { refusal, type EtcdError } from '../errors.ts';
 import { etcdVersion, type Member } from '../member.ts';
@@ -45,7 +46,7 @@ const preflightHeaders = {
 /** With `serializable=true`, a node without a leader is healthy too. */
 function serveHealth(exchange: Exchange, member: Member, query: URLSearchParams): void {
   const lacksLeader = query.get('serializable') !== 'true' && member.raft().leader === null;
-  const reason = member.host.unavailable() ?? (lacksLeader ? 'RAFT NO LEADER' : '');
+  const reason = member.unavailable() ?? (lacksLeader ? 'RAFT NO LEADER' : '');
   reply(exchange, reason === '' ? 200 : 503, { json: { health: String(reason === ''), reason } });
 }
 
@@ -58,8 +59,14 @@ function fail(exchange: Exchange, error: EtcdError, json: object = jsonOfError(e
   reply(exchange, error.httpStatus, { json, headers: detailHeaders(error) });
 }
 
+/** Has the fields of etcd 3.5, the version that the node reports, and those of later versions. */
 function jsonOfError({ code, message }: EtcdError): object {
-  return { code, message };
+  return { error: message, code, message };
+}
+
+/** etcd 3.5 has other fields for the error of a stream. */
+function jsonOfStreamError({ code, message, httpStatus }: EtcdError): object {
+  return { code, message, grpc_code: code, http_code: httpStatus, http_status: STATUS_CODES[httpStatus] };
 }
 
 function reply(exchange: Exchange, status: number, content: { json: object; headers?: ResponseHeaders }): void {
@@ -105,7 +112,7 @@ class JsonCall extends Call {
 
   protected writeEnd(error: EtcdError | null): void {
     const exchange = this.#exchange;
-    const last = error && { error: jsonOfError(error) };
+    const last = error && { error: jsonOfStreamError(error) };
     if (this.#isStreaming) exchange.end(Buffer.from(last === null ? '' : `${JSON.stringify(last)}\n`));
     else if (error === null) this.writeOnly(Buffer.alloc(0));
     else fail(exchange, error, this.route.kind === 'stream' ? (last as object) : jsonOfError(error));

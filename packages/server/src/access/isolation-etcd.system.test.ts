@@ -58,6 +58,8 @@ const calls: { readonly [Name in MethodName]?: readonly Row[] } = {
   Defragment: [['ok', {}]],
   AuthStatus: [['ok', {}]],
   Authenticate: [['etcdserver: authentication failed', { name: 'root', password: 'a guess' }]],
+  Lock: allDenied({ name: base64('secret') }, { name: own, lease }),
+  Unlock: allDenied({ key }),
 };
 
 let secure: SecureRegion;
@@ -107,7 +109,9 @@ const transports = {
 
 test('every call that the etcd front end serves has a row', () => {
   const paths = Object.keys(calls).map((name) => methods[name as MethodName].path);
-  expect(paths.toSorted()).toEqual(routes.map(({ method }) => method.path).toSorted());
+  // The health service is public.
+  const served = routes.map(({ method }) => method.path).filter((path) => !path.startsWith('/grpc.health.'));
+  expect(paths.toSorted()).toEqual(served.toSorted());
 });
 
 describe.each(Object.entries(transports))('over %s', (_, send) => {

@@ -88,6 +88,24 @@ test('a token over its rate limit gets 429, but can still renew its session', as
     expect(await slow.outcome(`PUT /v1/session/renew/${session}`)).toMatch(/^200 /);
 });
 
+test('a token over its rate limit can still monitor its lock and its semaphore', async () => {
+  const holder = new ConsulClient(secure.server, { token: await secure.token('holder', shopRules) });
+  const session = await holder.createSession({ TTL: '1h' });
+  await holder.json(`PUT /v1/kv/shop/leader?acquire=${session}`);
+  await holder.json('PUT /v1/kv/shop/slots/.lock?cas=0');
+  await secure.http('PUT /v1/access/roles/holder', { body: { rules: shopRules, limit: { requestsPerSecond: 4 } } });
+  const isRefused = async (): Promise<boolean> => (await holder.call('GET /v1/kv/shop/cart?consistent')).status === 429;
+  for (const path of [
+    'kv/shop/leader?consistent',
+    'kv/shop/slots?consistent&recurse',
+    'kv/shop/leader?index=999999&wait=1ms',
+    'session/list?index=999999&wait=1ms',
+  ]) {
+    await until('another read is refused', isRefused, 30_000);
+    expect([path, await holder.outcome(`GET /v1/${path}`)]).toEqual([path, expect.stringMatching(/^200 /)]);
+  }
+});
+
 describe('the audit log', () => {
   async function linesOf(call: () => Promise<unknown>): Promise<unknown[]> {
     const { said } = secure.region;

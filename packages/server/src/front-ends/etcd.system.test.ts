@@ -77,6 +77,22 @@ describe('with access rules, the etcd front end', () => {
     expect(new Set(await burst(bootstrapToken))).toEqual(new Set(['']));
   });
 
+  test('serves a token above its rate limit the calls that keep its leases and watches alive', async () => {
+    const rules = [{ prefix: 'app/', allow }];
+    const token = await secure.token('busy', rules);
+    const key = base64('app/a');
+    await client.call('LeaseGrant', { ID: 7, TTL: 600 }, { token });
+    await secure.http('PUT /v1/access/roles/busy', { body: { rules, limit: { requestsPerSecond: 4 } } });
+    await until('the limit applies', async () => (await client.call('Range', { key }, { token })).code === 8, 60_000);
+    const repeat = <T>(run: () => Promise<T>): Promise<T[]> => Promise.all(Array.from({ length: 3 }, run));
+    const logins = await repeat(() => client.call('Authenticate', { password: token }));
+    expect(logins).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
+    const renewals = client.open('LeaseKeepAlive', { token }).send({ ID: 404 }).send({ ID: 7 });
+    expect(await renewals.received(2)).toMatchObject([{ ID: '404' }, { ID: '7', TTL: '600' }]);
+    const watches = await repeat(() => client.open('Watch', { token }).send({ create_request: { key } }).received(1));
+    expect(watches.flat().map(({ canceled }) => canceled)).toEqual([undefined, undefined, undefined]);
+  });
+
   test('records reads, writes, watches and refusals under an audited prefix', async () => {
     const token = await secure.token('clerk', [{ prefix: 'audited/own/', allow }]);
     const keyOf = (name: string): { key: string } => ({ key: base64(`audited/${name}`) });

@@ -7,7 +7,7 @@ import type { Absence } from '../folder/absence.ts';
 import type { Face } from '../folder/standing.ts';
 import type { NodeServerParts } from '../node-parts.ts';
 import { foreignPage, type Asked, type Origins } from '../origins.ts';
-import { pollUntil } from '../poll.ts';
+import { pollUntil, untilDrained } from '../poll.ts';
 import type { OpenRequests } from '../requests.ts';
 import { FrontEndCalls, type FrontEndCallsOptions } from './calls.ts';
 import { prepareRegion } from './prepare.ts';
@@ -98,7 +98,12 @@ export class FrontEnds implements Face {
 
   async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
     this.#stopped.abort();
-    await this.#calls.stop(drainMs, isRemoved);
+    const deadlineMs = performance.now() + drainMs;
+    // Clients learn of the stop before any call fails, because they do not retry a write that a server has refused.
+    for (const running of this.#running) running.drain();
+    this.#calls.drain();
+    await untilDrained(() => this.#running.every((running) => running.isDrained()), drainMs, isRemoved);
+    await this.#calls.stop(Math.max(0, deadlineMs - performance.now()), isRemoved);
     let stopping = this.#running.length;
     for (const running of this.#running)
       void running

@@ -124,6 +124,10 @@ func (s *server) sendJSON(ctx context.Context, c call) outcome {
 	case err != nil:
 		return outcome{"status": response.StatusCode, "error": tree{"message": err.Error(), "body": string(body)}}
 	case response.StatusCode != http.StatusOK:
+		// Skerry also sends this copy of the message, as etcd 3.5 does.
+		if message, ok := parsed["message"].(string); ok && parsed["error"] == message {
+			delete(parsed, "error")
+		}
 		return outcome{"status": response.StatusCode, "error": parsed}
 	}
 	return outcome{"status": response.StatusCode, "response": parsed}
