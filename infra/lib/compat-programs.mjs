@@ -36,6 +36,7 @@ export const compatPrograms = [
     package: './cmd/linearizability',
     isGoTest: true,
   },
+  { name: 'etcd-writers', version: '3.7.4', source: 'Go', module: etcdModule, package: './cmd/writers' },
   { name: 'etcd-load', version: '3.7.4', source: 'Go', module: 'test/bench/go-generator', package: '.' },
   {
     name: 'kubernetes-storage',
@@ -55,6 +56,7 @@ export const compatPrograms = [
   { name: 'consul-template', version: '0.41.1', source: 'Go', package: 'github.com/hashicorp/consul-template' },
   // Later versions of the Consul server are not open source.
   { name: 'consul', version: '1.7.3', source: 'conda-forge', package: 'consul' },
+  { name: 'nginx', version: '1.30.0', source: 'conda-forge', package: 'nginx' },
   { name: 'traefik', version: '3.7.1', source: 'conda-forge', package: 'traefik' },
   { name: 'tofu', version: '1.11.5', source: 'conda-forge', package: 'opentofu' },
   { name: 'kube-apiserver', version: '1.34.3', source: 'conda-forge', package: 'kubernetes-server' },
