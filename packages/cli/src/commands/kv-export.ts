@@ -11,6 +11,7 @@ import {
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { ExportFolder } from '../files/export-folder.ts';
 import { fileOutput, terminalOutput } from '../files/output-file.ts';
+import { joinChecker } from '../files/prefix-join.ts';
 import { formatLine, storedBytes, storedOf } from '../files/records.ts';
 import { Copy, countOf, Spinner } from '../files/report.ts';
 import { visible } from '../output.ts';
@@ -94,7 +95,12 @@ async function exportToFolder(session: Session, flags: ExportFlags, target: stri
     if (wanted !== null) await folder.removeStale(wanted);
     else copy.skip({ name: target, reason: 'no files were removed, because the node is behind and may lack keys' });
   }
-  await eachKey(session, flags, copy, (entry) => folder.write(entry.key.slice(flags.prefix.length), entry));
+  const checkJoin = joinChecker(flags.prefix, terminal);
+  await eachKey(session, flags, copy, (entry) => {
+    const path = entry.key.slice(flags.prefix.length);
+    if (path !== '') checkJoin(path);
+    return folder.write(path, entry);
+  });
   folder.finish();
   const code = copy.print(terminal, { output, verbose: flags.verbose === true });
   if (flags.format === undefined && /\.(jsonl|ndjson)$/.test(target))

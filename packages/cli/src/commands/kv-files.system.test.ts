@@ -62,6 +62,21 @@ describe('kv import', () => {
     expect(await importFolder(new MemoryDatabase(), folder.path)).toMatchObject({ code: 4, imported: 1 });
   });
 
+  test('warns if the prefix runs into the file names, and so does an export', async () => {
+    using folder = temporaryFolder();
+    writeFileSync(join(folder.path, 'app.yaml'), 'x');
+    const db = new MemoryDatabase();
+    for (const words of [
+      ['import', folder.path],
+      ['export', join(folder.path, 'copy')],
+    ]) {
+      const terminal = testTerminal();
+      expect(await runCli(['kv', ...words, '--prefix', 'cfg/tmp'], terminal, db.connect)).toBe(0);
+      expect(terminal.errors()).toMatch(/^Warning: .* cfg\/tmpapp.yaml\. .* use --prefix cfg\/tmp\/\n$/);
+    }
+    expect([...db.values.keys()]).toEqual(['cfg/tmpapp.yaml']);
+  });
+
   // Root may read everything.
   test.skipIf(process.getuid?.() === 0)('skips what it may not read', async () => {
     using folder = temporaryFolder();
@@ -94,7 +109,9 @@ describe('kv import', () => {
     });
     const terminal = testTerminal();
     expect(await runCli(['kv', 'import', folder.path], terminal, db.connect)).toBe(3);
-    expect(terminal.errors()).toBe('skerry: timeout at a after 0 keys; it is safe to run the import again\n');
+    expect(terminal.errors()).toBe(
+      '1 key may have been written: a\nskerry: timeout at a after 0 keys; it is safe to run the import again\n',
+    );
     expect(await runCli(['kv', 'import', join(folder.path, 'gone')], terminal, db.connect)).toBe(1);
   });
 });

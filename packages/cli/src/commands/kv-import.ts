@@ -1,5 +1,5 @@
 import { createReadStream, statSync, type Stats } from 'node:fs';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import {
   callOptions,
   onLongSession,
@@ -10,8 +10,10 @@ import {
   withWaitRegions,
   type CliContext,
   type DeadlineFlags,
+  type Session,
 } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
+import type { EntryEncoding } from '../files/entry-encoding.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
 import { importFile } from '../files/import-file.ts';
 import { Copy } from '../files/report.ts';
@@ -28,6 +30,9 @@ interface ImportFlags extends ConnectionFlags, DeadlineFlags {
   readonly exclude?: readonly string[];
   readonly withHistory?: boolean;
   readonly withLeased?: boolean;
+  readonly base64?: boolean;
+  readonly base64Values?: boolean;
+  readonly plain?: boolean;
   readonly verbose?: boolean;
 }
 
@@ -39,7 +44,7 @@ export function importCommand(context: CliContext): Command {
   const command = withWaitRegions(withDeadline(withConnection(new Command('import'))))
     .description('import keys from a directory (one key per file) or from an export of Skerry, Consul or etcd')
     .argument('<source>', 'directory, export file, or - for standard input')
-    .option('--prefix <prefix>', 'prepend this prefix to each key', '')
+    .option('--prefix <prefix>', 'prepend this prefix to each key; it usually ends with a slash', '')
     .option(
       '--exclude <pattern>',
       'exclude files and directories that match this .gitignore-style pattern; repeatable',
@@ -50,6 +55,14 @@ export function importCommand(context: CliContext): Command {
       'include .git, .hg and .svn directories, which contain old file contents and often credentials',
     )
     .option('--with-leased', 'include keys with an etcd lease or a Consul session; they become permanent')
+    .addOption(
+      new Option('--base64', 'the keys and values of the file are base64, as etcd prints them').conflicts([
+        'base64Values',
+        'plain',
+      ]),
+    )
+    .addOption(new Option('--base64-values', 'only the values are base64, as Consul prints them').conflicts('plain'))
+    .option('--plain', 'the keys and values are plain text, even if they look like base64')
     .option('--bytes', 'include files that are not UTF-8 text')
     .option('--max-bytes <count>', `skip files larger than this (default: ${maxBytesDefault})`, parseSize)
     .option(
@@ -58,12 +71,13 @@ export function importCommand(context: CliContext): Command {
       parseCount,
     )
     .option('--local', 'write without a quorum (consistent=false)')
-    .option('-v, --verbose', 'list the skipped and excluded items')
+    .option('-v, --verbose', 'list the skipped and excluded items, and after a failure the imported keys')
     .addHelpText(
       'after',
       `
 A file may be the output of skerry kv export --format jsonl, consul kv export, or etcdctl get -w json. It may be
-compressed with gzip, xz, zstd or bzip2. The format is detected from the content.
+compressed with gzip, xz, zstd or bzip2. The format is detected from the content. If a filter has left only
+"key" and "value", give the encoding with --base64, --base64-values or --plain.
 
 A directory import skips files that are too large, unreadable or not UTF-8, counts them by reason, and exits with
 code 4. Special files, and files larger than an explicit --max-bytes, are also counted but leave the exit code at 0.
@@ -77,37 +91,63 @@ Examples:
   consul kv export | skerry kv import -
   etcdctl get --prefix '' -w json | skerry kv import -`,
     );
-  return onLongSession<ImportFlags>(context, command, async ({ db, terminal, output }, flags, [source = '']) => {
-    const copy = new Copy('imported');
-    const parts = { db, terminal, copy };
-    const call = { ...callOptions(flags, terminal), consistent: !isLocal(flags) };
-    const { prefix, maxBytes, concurrency } = flags;
-    const kind = source === '-' ? null : statOf(source);
-    if (kind === null || !kind.isDirectory()) {
-      if (flags.exclude !== undefined || flags.withHistory === true || maxBytes !== undefined)
-        throw new CliError('--exclude, --with-history and --max-bytes apply only to directories');
-      const input = (signal: AbortSignal): AsyncIterable<Uint8Array> =>
-        kind === null ? terminal.input(signal) : createReadStream(source, { highWaterMark: 1_024 * 1_024, signal });
-      const totalBytes = kind?.isFile() === true ? kind.size : null;
-      const withLeased = flags.withLeased === true;
-      await importFile(input, parts, { call, prefix, concurrency: concurrency ?? linesMax, totalBytes, withLeased });
-    } else {
-      if (flags.withLeased === true) throw new CliError('--with-leased applies only to exports of Consul or etcd');
-      await importFolder(source, parts, {
-        call,
-        prefix,
-        maxBytes,
-        bytes: flags.bytes === true,
-        concurrency: concurrency ?? filesMax,
-        isExcluded: await excluding(flags.exclude ?? []),
-        withHistory: flags.withHistory === true,
-      });
+  return onLongSession<ImportFlags>(context, command, async (session, flags, [source = '']) => {
+    const { db, terminal, output } = session;
+    const verbose = flags.verbose === true;
+    const copy = new Copy('imported', { keepsAllNames: verbose });
+    try {
+      await importFrom(source, { ...session, copy }, flags);
+    } catch (error) {
+      copy.printUnfinished(terminal, { verbose });
+      throw error;
     }
+    const code = copy.print(terminal, { output, verbose });
     // An import skips values that it finds unchanged, although an earlier run may not have replicated them.
     if (flags.waitRegions !== undefined && !(await db.replicated(callOptions(flags, terminal))).valid)
       throw new CliError('timeout: the keys are imported, but too few regions have confirmed them', exitCode.timeout);
-    return copy.print(terminal, { output, verbose: flags.verbose === true });
+    return code;
   });
+}
+
+async function importFrom(source: string, parts: Session & { readonly copy: Copy }, flags: ImportFlags): Promise<void> {
+  const { terminal } = parts;
+  const call = { ...callOptions(flags, terminal), consistent: !isLocal(flags) };
+  const { prefix, maxBytes, concurrency } = flags;
+  const encoding = encodingOf(flags);
+  const kind = source === '-' ? null : statOf(source);
+  if (kind === null || !kind.isDirectory()) {
+    if (flags.exclude !== undefined || flags.withHistory === true || maxBytes !== undefined)
+      throw new CliError('--exclude, --with-history and --max-bytes apply only to directories');
+    const input = (signal: AbortSignal): AsyncIterable<Uint8Array> =>
+      kind === null ? terminal.input(signal) : createReadStream(source, { highWaterMark: 1_024 * 1_024, signal });
+    const totalBytes = kind?.isFile() === true ? kind.size : null;
+    const withLeased = flags.withLeased === true;
+    return importFile(input, parts, {
+      call,
+      prefix,
+      concurrency: concurrency ?? linesMax,
+      totalBytes,
+      withLeased,
+      encoding,
+    });
+  }
+  if (flags.withLeased === true) throw new CliError('--with-leased applies only to exports of Consul or etcd');
+  if (encoding !== undefined) throw new CliError(`--${encoding} applies only to files`);
+  return importFolder(source, parts, {
+    call,
+    prefix,
+    maxBytes,
+    bytes: flags.bytes === true,
+    concurrency: concurrency ?? filesMax,
+    isExcluded: await excluding(flags.exclude ?? []),
+    withHistory: flags.withHistory === true,
+  });
+}
+
+function encodingOf({ base64, base64Values, plain }: ImportFlags): EntryEncoding | undefined {
+  if (base64 === true) return 'base64';
+  if (base64Values === true) return 'base64-values';
+  return plain === true ? 'plain' : undefined;
 }
 
 function collect(pattern: string, before: readonly string[] = []): string[] {

@@ -132,13 +132,15 @@ describe('an export in lines', () => {
     const run = await kv(new MemoryDatabase(), ['import', '-'], cut);
     expect([run.code, run.errors()]).toEqual([
       1,
-      'skerry: line 4: the export is truncated here: its end marker is missing. Imported 3 keys before the error\n',
+      expect.stringMatching(
+        /^The import is incomplete\. It imported 3 keys: [^]*\nskerry: line 4: the export is truncated here: its end marker is missing\. Imported 3 keys/,
+      ),
     ]);
     const other = await kv(new MemoryDatabase(), ['import', '-'], '{"key":"a","value":"1"}\nb = 2\n');
     expect((await kv(new MemoryDatabase(), ['import', '-'], '')).errors()).toBe(
       'skerry: nothing to import: the input is empty. Check that the export succeeded\n',
     );
-    expect(other.errors()).toMatch(/^skerry: line 2: .*\. Imported 1 key before the error\n$/);
+    expect(other.errors()).toMatch(/ 1 key: a\nskerry: line 2: .*\. Imported 1 key before the error\n$/);
   });
 });
 

@@ -1,5 +1,6 @@
 import { parseJson } from '../json.ts';
-import { decodeBase64, toFlags } from './records.ts';
+import { decodeEntry, EncodingEvidence, type Entry, type EntryEncoding } from './entry-encoding.ts';
+import { toFlags } from './records.ts';
 
 /** A key of a Consul or etcd export. */
 export interface ForeignKey {
@@ -16,15 +17,27 @@ export interface ForeignExport {
   readonly keys: readonly ForeignKey[];
   /** etcd reported more keys than it returned, as it does with `--limit`. */
   readonly isPartial: boolean;
+  /** No entry has a value, as after `--keys-only`. */
+  readonly lacksValues: boolean;
+}
+
+interface ForeignEntry extends Entry {
+  readonly lease: unknown;
+  readonly flags: unknown;
+  /** Null if a filter has removed the fields that tell etcd from Consul, and both from plain text. */
+  readonly encoding: EntryEncoding | null;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** An array, or an object that has a field of Consul or etcd before any nested object. */
+/** An array, an indented object, or an object that has a field of Consul or etcd before any nested object. */
 const foreignStart =
-  /^\s*(?:\[|\{(?:"(?:[^"\\]|\\.)*"|[^"{}])*?"(?:header|kvs|[fF]lags|create_revision|mod_revision)"\s*:)/;
+  /^\s*(?:\[|\{[ \t]*[\r\n]|\{(?:"(?:[^"\\]|\\.)*"|[^"{}])*?"(?:header|kvs|[fF]lags|create_revision|mod_revision|version|lease|Key)"\s*:)/;
 /** In JSON, only a new top-level value can follow a closing bracket and a newline without a comma. */
-const documentBoundary = /(?<=[\]}][ \t\r]{0,16}\n)(?=\s{0,16}[[{])/;
+const documentBoundary = /(?<=[\]}][ \t\r]{0,16}[\r\n])(?=\s{0,16}[[{])/;
+
+/** The fields that an entry may have if none of them shows its origin. */
+const commonField = /^(?:[kK]ey|[vV]alue|version|lease|Session|(?:Create|Modify|Lock)Index)$/;
 
 /** Flags that `JSON.parse` could round, so they are quoted first. Inside a string, the quotes around the name would be escaped. */
 const longFlags = /("[fF]lags"\s*:\s*)(\d{16,})(?![\d.eE])/g;
@@ -36,26 +49,49 @@ export function isForeignExport(head: string): boolean {
 
 /**
  * Reads the output of `consul kv export` or `etcdctl get -w json`, several of them in a row, or their entries one by one.
- * The HTTP APIs of both return the same shapes. Throws an Error that names the entry and the problem.
+ * The HTTP APIs of both return the same shapes. `given` overrides the encoding that the fields imply. Throws an Error that names the
+ * entry and the problem.
  */
-export function parseForeignExport(text: string): ForeignExport {
-  const keys: ForeignKey[] = [];
+export function parseForeignExport(text: string, given?: EntryEncoding): ForeignExport {
+  const entries: ForeignEntry[] = [];
   let isPartial = false;
   let line = 1;
   for (const part of text.split(documentBoundary)) {
+    if (part.trim() === '') continue;
     const document = parseDocument(part, line);
     line += part.split('\n').length - 1;
     const isRange = isObject(document) && ('header' in document || 'kvs' in document);
     isPartial ||= isRange && document['more'] === true;
-    for (const entry of isRange ? entriesOfRange(document) : [document].flat()) {
-      try {
-        keys.push(keyOf(entry, isRange));
-      } catch (error) {
-        throw new Error(`entry ${keys.length + 1}: ${(error as Error).message}`, { cause: error });
-      }
-    }
+    for (const entry of isRange ? entriesOfRange(document) : [document].flat())
+      entries.push(inEntry(entries.length, () => entryOf(entry, isRange)));
   }
-  return { keys, isPartial };
+  const unmarked = entries.filter(({ encoding }) => encoding === null);
+  if (unmarked.length > 0 && lacksValues(unmarked))
+    throw new Error('the entries have no values; run etcdctl get again without --keys-only');
+  const fallback = given ?? encodingOf(unmarked);
+  const keys = entries.map((entry, at) => inEntry(at, () => keyOf(entry, given ?? entry.encoding ?? fallback)));
+  return { keys, isPartial, lacksValues: entries.length > 0 && entries.every(({ value }) => value === undefined) };
+}
+
+function inEntry<Result>(at: number, read: () => Result): Result {
+  try {
+    return read();
+  } catch (error) {
+    throw new Error(`entry ${at + 1}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+/** A wrong guess would store every value wrongly, so any doubt is an error. */
+function encodingOf(entries: readonly Entry[]): EntryEncoding {
+  const evidence = new EncodingEvidence();
+  for (const entry of entries) evidence.add(entry);
+  if (entries.length === 0 || evidence.isCertainlyPlain) return 'plain';
+  throw new Error(`the entries have no field that shows their origin, and ${evidence.advice}`);
+}
+
+/** etcd omits an empty value, so a listing of keys would overwrite every value with nothing. */
+function lacksValues(entries: readonly unknown[]): boolean {
+  return entries.every((entry) => isObject(entry) && (entry['value'] ?? null) === null);
 }
 
 function parseDocument(text: string, firstLine: number): unknown {
@@ -70,38 +106,39 @@ function parseDocument(text: string, firstLine: number): unknown {
 function entriesOfRange({ kvs = [], count = 0 }: Fields): readonly unknown[] {
   if (!Array.isArray(kvs)) throw new Error('"kvs" must be an array, as etcdctl get -w json prints it');
   if (kvs.length === 0 && Number(count) > 0) throw new Error('the etcd export has a count but no keys');
-  // etcd omits an empty value, so a listing of keys would overwrite every value with nothing.
-  if (kvs.length > 0 && kvs.every((entry) => isObject(entry) && !('value' in entry)))
+  if (kvs.length > 0 && lacksValues(kvs))
     throw new Error('the etcd export has no values; run etcdctl get again without --keys-only');
   return kvs;
 }
 
-function keyOf(entry: unknown, isEtcd: boolean): ForeignKey {
+function entryOf(entry: unknown, isEtcd: boolean): ForeignEntry {
   if (!isObject(entry)) throw new Error('expected a JSON object with a "key" field');
-  if (isEtcd || 'create_revision' in entry || 'mod_revision' in entry) {
-    const { key, value = '', lease } = entry;
-    return {
-      key: decodeBase64(key, 'key'),
-      value: decodeBase64(value, 'value'),
-      isLeased: isSet(lease),
-      flags: '0',
-    };
-  }
   // Consul's HTTP API capitalizes the names, and has null for an empty value.
-  const { key = entry['Key'], flags = entry['Flags'], value = entry['Value'], Session: session } = entry;
-  if (flags === undefined)
+  const { key = entry['Key'], value = entry['Value'], flags = entry['Flags'], lease = entry['Session'] } = entry;
+  if (isEtcd || 'create_revision' in entry || 'mod_revision' in entry)
+    return { key, value, lease, flags: 0, encoding: 'base64' };
+  if (flags !== undefined) {
+    if (value === undefined) throw new Error('"value" is missing');
+    return { key, value, lease, flags, encoding: 'base64-values' };
+  }
+  const unknown = Object.keys(entry).find((name) => !commonField.test(name));
+  if (unknown !== undefined)
     throw new Error(
-      'it has no "flags", so it is not from consul kv export, and its value may or may not be base64. If the values are ' +
-        `base64, convert the file with jq 'map(.flags = 0)'. If they are plain text, use jq -c '.[]'`,
+      `Consul and etcd have no field ${JSON.stringify(unknown)}. An export of Skerry needs one object per line, as jq -c prints it`,
     );
-  if (typeof key !== 'string' || /\p{Surrogate}/u.test(key)) throw new Error('"key" is missing or is not valid text');
-  if (value === undefined) throw new Error('"value" is missing');
-  return {
-    key: Buffer.from(key),
-    value: decodeBase64(value ?? '', 'value'),
-    isLeased: isSet(session),
-    flags: toFlags(flags, 'flags'),
-  };
+  return { key, value, lease, flags: 0, encoding: null };
+}
+
+function keyOf(entry: ForeignEntry, encoding: EntryEncoding): ForeignKey {
+  const flags = toFlags(entry.flags, 'flags');
+  try {
+    return { ...decodeEntry(entry, encoding), isLeased: isSet(entry.lease), flags };
+  } catch (error) {
+    const { message } = error as Error;
+    if (!message.endsWith('base64')) throw error;
+    const hint = 'If keys and values are already decoded, use --plain; if only the keys are, use --base64-values';
+    throw new Error(`${message}. ${hint}`, { cause: error });
+  }
 }
 
 function isObject(value: unknown): value is Fields {

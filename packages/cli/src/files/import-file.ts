@@ -3,12 +3,14 @@ import { CliError, exitCode } from '../exit-code.ts';
 import type { Terminal } from '../terminal.ts';
 import { applyStored, elementGate, type ApplyOptions } from './apply-record.ts';
 import { CorruptDataError } from './decompress.ts';
+import type { EntryEncoding } from './entry-encoding.ts';
 import { holdReason } from './holds.ts';
 import { keysIn } from './import-source.ts';
 import { LineError } from './lines.ts';
 import { forEachLimited } from './pool.ts';
+import { joinChecker } from './prefix-join.ts';
 import { storedBytes, type StoredKey } from './records.ts';
-import { refusalOf } from './refusal.ts';
+import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { countOf, Spinner, type Copy } from './report.ts';
 
 export interface FileImport {
@@ -16,6 +18,7 @@ export interface FileImport {
   readonly prefix: string;
   readonly concurrency: number;
   readonly withLeased: boolean;
+  readonly encoding: EntryEncoding | undefined;
   /** Of the file, for progress; null: not known. */
   readonly totalBytes: number | null;
 }
@@ -31,7 +34,7 @@ interface Sized extends StoredKey {
 export async function importFile(
   input: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
   { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: Copy },
-  { call, prefix, concurrency, totalBytes, withLeased }: FileImport,
+  { call, prefix, concurrency, totalBytes, withLeased, encoding }: FileImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
   /** Stops reading after a failure, because the writer of a pipe may be slow. */
@@ -48,16 +51,19 @@ export async function importFile(
           `timeout at ${key} after ${countOf(copy.keys, 'key')}; it is safe to run the import again`,
           exitCode.timeout,
         );
-      copy.copied(bytes);
+      copy.written(key, bytes);
     } catch (error) {
       const refusal = refusalOf(error);
       if (refusal === null) {
         over.abort();
+        // These types take several writes, of which some may have succeeded.
+        if (mayHaveApplied(error) || stored.type === 'set' || stored.type === 'multiRegister') copy.mayHaveWritten(key);
         throw error;
       }
       copy.skip({ name: key, ...refusal });
     }
   };
+  const checkJoin = joinChecker(prefix, terminal);
   let readBytes = 0;
   async function* counted(): AsyncGenerator<Uint8Array> {
     for await (const chunk of input(over.signal)) {
@@ -66,8 +72,10 @@ export async function importFile(
     }
   }
   async function* records(): AsyncGenerator<Sized> {
-    for await (const { key, stored } of keysIn(counted(), { copy, withLeased }))
+    for await (const { key, stored } of keysIn(counted(), { copy, withLeased, encoding })) {
+      checkJoin(key);
       yield { key: `${prefix}${key}`, stored, bytes: storedBytes(stored) };
+    }
   }
   const pool = { limit: concurrency, bytesMax, bytesOf: ({ bytes }: Sized) => bytes, signal: terminal.interrupted };
   try {

@@ -6,7 +6,8 @@ import type { Terminal } from '../terminal.ts';
 import { ByteGate } from './byte-gate.ts';
 import { holdReason } from './holds.ts';
 import { forEachLimited } from './pool.ts';
-import { refusalOf } from './refusal.ts';
+import { joinChecker } from './prefix-join.ts';
+import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { countOf, Spinner, type Copy, type Skipped } from './report.ts';
 import { readProblem, walkFolder, type FoundFile, type WalkOptions } from './walk.ts';
 
@@ -43,16 +44,21 @@ export async function importFolder(
           `timeout at ${file.key} after ${copy.keys} keys; it is safe to run the import again`,
           exitCode.timeout,
         );
-      copy.copied(value.length);
+      copy.written(file.key, value.length);
     } catch (error) {
       const refusal = refusalOf(error);
-      if (refusal === null) throw error;
+      if (refusal === null) {
+        if (mayHaveApplied(error)) copy.mayHaveWritten(file.key);
+        throw error;
+      }
       copy.skip({ name: file.name, ...refusal });
     }
   };
+  const checkJoin = joinChecker(options.prefix, terminal);
   const pool = { limit: options.concurrency, signal: terminal.interrupted };
   try {
     await forEachLimited(filesOf(folder, options, copy), pool, async (file) => {
+      checkJoin(file.key.slice(options.prefix.length));
       await setFile(file);
       spinner.show(`Importing: ${countOf(copy.keys, 'key')}, ${copy.bytes} bytes`);
     });

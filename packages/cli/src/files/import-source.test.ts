@@ -1,4 +1,5 @@
 import { gzipSync } from 'node:zlib';
+import { SkerryError } from '@skerry/client';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runCli } from '../program.ts';
@@ -153,7 +154,10 @@ describe('kv import', () => {
     [etcd([['a', Buffer.of()]]), 1, 'without --keys-only'],
     ['[{"key":"a","flags":18446744073709551616,"value":""}]', 1, 'entry 1: "flags" must be an unsigned 64-bit integer'],
     ['{"key":"a","value":"","consulFlags":-1}', 1, '"consulFlags" must be an unsigned 64-bit integer'],
-    ['[{"key":"a","value":"ODA4MA=="}]', 1, 'entry 1: it has no "flags"'],
+    ['[{"key":"a","value":"ODA4MA=="}]', 1, 'Use --base64-values to decode them'],
+    ['[{"key":"a","value":"8080"}]', 1, 'may be text or base64. Use --plain'],
+    ['[{"key":"YXBw","value":null}]', 1, 'without --keys-only'],
+    ['{\n  "key": "a",\n  "type": "flag",\n  "enabled": true\n}\n', 1, 'one object per line'],
     [`${consul(port)}[{"key":"b","flags":0,"value":"a b"}]`, 1, 'entry 2: "value" is not valid base64'],
     [consul(port) + consul(port).slice(0, -4), 1, 'in line 13'],
     ['app/port\n8080\n', 1, "etcdctl get --prefix '' -w json"],
@@ -162,4 +166,88 @@ describe('kv import', () => {
   ])('writes nothing for input %#, and says why', async (input, code, message) => {
     expect(await imported(input)).toEqual([code, [], expect.stringContaining(message)]);
   });
+});
+
+describe('a dump that a filter has cut down', () => {
+  const pairs = { 'app/port': '8080', 'app/mode': 'fast lane', 'app/on': 'true' };
+  const stored = Object.entries(pairs).map(([key, value]) => `${key}=${value}`);
+  const cut = (entryOf: (key: string, value: string) => object): object[] =>
+    Object.entries(pairs).map(([key, value]) => entryOf(key, value));
+  const ofEtcd = cut((key, value) => ({ key: base64(key), value: base64(value) }));
+  const ofConsul = cut((key, value) => ({ key, value: base64(value) }));
+  const plain = cut((key, value) => ({ key, value }));
+
+  test.each([
+    ['--base64', ofEtcd],
+    ['--base64-values', ofConsul],
+  ])('to lines is stored as it is, with a warning that names %s', async (flag, entries) => {
+    const input = oneByOne(entries);
+    const literal = entries.map((entry) => Object.values(entry).join('='));
+    expect(await imported(input)).toEqual([0, literal, expect.stringMatching(`^Warning: .*base64.* Use ${flag} to`)]);
+    expect(await imported(input, flag)).toEqual([0, stored, '']);
+    expect(await imported(input, '--plain')).toEqual([0, literal, '']);
+  });
+
+  test.each([
+    ['an array', '--base64', JSON.stringify(ofEtcd)],
+    ['indented objects', '--base64', oneByOne(ofEtcd, 2)],
+    ['lines with versions', '--base64', oneByOne(ofEtcd.map((entry) => ({ ...entry, version: 1, lease: null })))],
+    ['an array', '--base64-values', JSON.stringify(ofConsul, null, 2)],
+    ['capitalized lines', '--base64-values', oneByOne(cut((Key, value) => ({ Key, Value: base64(value) })))],
+    ['decoded entries', '--plain', oneByOne(plain.map((entry) => ({ ...entry, mod_revision: 2 })))],
+  ])('to %s is imported only with %s, which the error names first', async (_, flag, input) => {
+    const [code, keys, errors] = await imported(input);
+    expect([code, keys, /--[\w-]+/.exec(errors)?.[0]]).toEqual([1, [], flag]);
+    expect(await imported(input, flag)).toEqual([0, stored, '']);
+  });
+
+  test.each([
+    ['plain lines', oneByOne(plain)],
+    ['a plain array', JSON.stringify(plain)],
+    ['plain indented objects', oneByOne(plain, 2)],
+    ['the list kvs', JSON.stringify({ kvs: ofEtcd })],
+  ])('to %s needs no flag', async (_, input) => {
+    expect(await imported(input)).toEqual([0, stored, '']);
+  });
+
+  test('has null for an empty value', async () => {
+    const entries = [{ key: base64('app/empty'), value: null }, ...ofEtcd];
+    const expected = [0, ['app/empty=', ...stored], ''];
+    expect(await imported(JSON.stringify({ kvs: entries }))).toEqual(expected);
+    expect(await imported(oneByOne(entries), '--base64')).toEqual(expected);
+    expect(await imported(oneByOne(entries))).toEqual([1, [], expect.stringContaining('Use --base64 to')]);
+  });
+
+  test('is not suspected because of words that are valid base64', async () => {
+    const input = '{"key":"port","value":"8080"}\n{"key":"test","value":"true"}\n';
+    expect(await imported(input)).toEqual([0, ['port=8080', 'test=true'], '']);
+  });
+});
+
+test.each([
+  ['old', 'app', expect.stringContaining('For old/app, use --prefix old/')],
+  ['old', '/app', ''],
+  ['old:', 'app', ''],
+])('--prefix %s with the key %s warns only if they run together', async (prefix, key, errors) => {
+  expect(await imported(`{"key":"${key}","value":"1"}`, '--prefix', prefix)).toEqual([
+    0,
+    [`${prefix}${key}=1`],
+    errors,
+  ]);
+});
+
+test.each([
+  [[], 'It imported 7 keys: k0, k1, k2, k3, k4 and 2 more'],
+  [['-v'], '\n  k5\n  k6\n'],
+])('an import that the cluster stops halfway names what it has written, with flags %j', async (flags, report) => {
+  const db = new MemoryDatabase();
+  const set = db.set.bind(db);
+  db.set = (key, ...rest) =>
+    key === 'k7' ? Promise.reject(new SkerryError({ code: 'STORAGE_FULL' })) : set(key, ...rest);
+  const terminal = testTerminal({
+    input: oneByOne(Array.from({ length: 9 }, (_, i) => ({ key: `k${i}`, value: '1' }))),
+  });
+  expect(await runCli(['kv', 'import', '-', '--concurrency', '1', ...flags], terminal, db.connect)).toBe(1);
+  expect(terminal.errors()).toContain(report);
+  expect(terminal.errors()).not.toContain('may have been written');
 });

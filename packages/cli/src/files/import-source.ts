@@ -1,9 +1,11 @@
 import { readText, utf8Decode } from '@skerry/base';
 import { CliError } from '../exit-code.ts';
+import { parseJson } from '../json.ts';
 import { decompressed, peek } from './decompress.ts';
-import { isForeignExport, parseForeignExport, type ForeignExport } from './foreign-export.ts';
-import { asUtf8, LineError, linesOf } from './lines.ts';
-import { parseLine, storedRegister, type StoredKey } from './records.ts';
+import { decodeEntry, EncodingEvidence, type Entry, type EntryEncoding } from './entry-encoding.ts';
+import { isForeignExport, parseForeignExport, type ForeignExport, type ForeignKey } from './foreign-export.ts';
+import { asUtf8, LineError, linesOf, type Line } from './lines.ts';
+import { lineOf, storedRegister, type StoredKey } from './records.ts';
 import type { Copy } from './report.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
@@ -13,6 +15,8 @@ export interface SourceOptions {
   readonly copy: Copy;
   /** Includes keys that are attached to an etcd lease or a Consul session. */
   readonly withLeased: boolean;
+  /** Applies to every entry that is not in Skerry's own format. Absent: the content decides. */
+  readonly encoding?: EntryEncoding | undefined;
 }
 
 /** Enough for the longest key as base64, and the field after it. */
@@ -30,13 +34,13 @@ export async function* keysIn(input: Chunks, options: SourceOptions): AsyncGener
   const [first = '{'] = start.trimStart();
   // The reader of lines explains UTF-16 without a byte-order mark, which has a null byte beside the first character.
   const isLines = first === '{' || head.subarray(0, 2).includes(0);
-  if (isForeignExport(start)) yield* foreignKeys(await readForeign(all), options);
+  if (isForeignExport(start)) yield* foreignKeys(await readForeign(all, options.encoding), options);
   else if (!isLines)
     throw new CliError(
       `the input is not JSON: it starts with ${JSON.stringify(first)}. Import the output of skerry kv export --format jsonl, consul kv export, or ` +
         "etcdctl get --prefix '' -w json. Nothing was imported",
     );
-  else yield* keysInLines(all);
+  else yield* keysInLines(all, options);
 }
 
 function rejectArchive(head: Buffer): void {
@@ -46,7 +50,7 @@ function rejectArchive(head: Buffer): void {
     throw new CliError('the input is a tar archive; extract it, then import the file or directory');
 }
 
-async function readForeign(input: Chunks): Promise<ForeignExport> {
+async function readForeign(input: Chunks, encoding: EntryEncoding | undefined): Promise<ForeignExport> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of input) {
@@ -56,47 +60,71 @@ async function readForeign(input: Chunks): Promise<ForeignExport> {
       throw new CliError(`the export is larger than ${foreignBytesMax} bytes; export and import one prefix at a time`);
   }
   try {
-    return parseForeignExport(readText(Buffer.concat(chunks)));
+    return parseForeignExport(readText(Buffer.concat(chunks)), encoding);
   } catch (error) {
     throw new CliError(`${(error as Error).message}. Nothing was imported`);
   }
 }
 
-function* foreignKeys({ keys, isPartial }: ForeignExport, { copy, withLeased }: SourceOptions): Generator<StoredKey> {
-  for (const { key: bytes, value, isLeased, flags } of keys) {
-    const key = utf8Decode(bytes);
-    if (key === null) copy.skip({ name: Buffer.from(bytes).toString('latin1'), reason: 'its key is not UTF-8' });
-    // Without its lease, a lock or a service registration would never expire.
-    else if (isLeased && !withLeased)
-      copy.leaveOut({
-        name: key,
-        reason: 'attached to a lease or session (use --with-leased to import it permanently)',
-      });
-    else yield { key, stored: storedRegister(value, flags) };
-  }
+function* foreignKeys({ keys, isPartial, lacksValues }: ForeignExport, options: SourceOptions): Generator<StoredKey> {
+  const { copy } = options;
   if (keys.length === 0) copy.warn('the export has no keys; check its prefix and the permissions of its token');
+  if (lacksValues) copy.warn('every value is empty; if that is wrong, run etcdctl get again without --keys-only');
+  for (const key of keys) yield* ifWanted(key, options);
   if (isPartial)
     copy.skip({ name: '(remaining keys)', reason: 'etcd has more keys than the export; run etcdctl without --limit' });
 }
 
-async function* keysInLines(input: Chunks): AsyncGenerator<StoredKey> {
+function* ifWanted(foreign: ForeignKey, { copy, withLeased }: SourceOptions): Generator<StoredKey> {
+  const { key: bytes, value, isLeased, flags } = foreign;
+  const key = utf8Decode(bytes);
+  if (key === null) copy.skip({ name: Buffer.from(bytes).toString('latin1'), reason: 'its key is not UTF-8' });
+  // Without its lease, a lock or a service registration would never expire.
+  else if (isLeased && !withLeased)
+    copy.leaveOut({ name: key, reason: 'attached to a lease or session (use --with-leased to import it permanently)' });
+  else yield { key, stored: storedRegister(value, flags) };
+}
+
+/** Lines are imported as they arrive, so a doubt about their encoding can only end in a warning. */
+async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerator<StoredKey> {
+  const { copy, encoding } = options;
+  const evidence = new EncodingEvidence();
   /** An export has begun and not ended. */
   let isOpen = false;
   let last = 0;
-  for await (const { number, text } of linesOf(input)) {
-    last = number;
-    const line = parsed(text, number);
-    if (line.kind === 'key') yield line;
-    else if (isOpen && line.kind === 'begin') break;
-    else isOpen = line.kind === 'begin';
+  try {
+    for await (const source of linesOf(input)) {
+      last = source.number;
+      const json = inLine(source, () => parseJson(source.text));
+      if (isBareEntry(json) && encoding !== undefined) {
+        // Only etcd omits an empty value.
+        if (!Object.hasOwn(json, 'value') && encoding !== 'base64') throw new LineError(last, '"value" is missing');
+        const decoded = inLine(source, () => decodeEntry(json, encoding));
+        yield* ifWanted({ ...decoded, isLeased: false, flags: '0' }, options);
+        continue;
+      }
+      if (isBareEntry(json)) evidence.add(json);
+      const line = inLine(source, () => lineOf(json));
+      if (line.kind === 'key') yield line;
+      else if (isOpen && line.kind === 'begin') break;
+      else isOpen = line.kind === 'begin';
+    }
+  } finally {
+    if (evidence.likely !== 'plain') copy.warn(`the lines were read as plain text, but ${evidence.advice}`);
   }
   if (last === 0) throw new CliError('nothing to import: the input is empty. Check that the export succeeded');
   if (isOpen) throw new LineError(last, 'the export is truncated here: its end marker is missing');
 }
 
-function parsed(text: string, number: number): ReturnType<typeof parseLine> {
+/** Skerry's own export always names the type. */
+function isBareEntry(json: unknown): json is Entry {
+  if (typeof json !== 'object' || json === null) return false;
+  return 'key' in json && Object.keys(json).every((name) => name === 'key' || name === 'value');
+}
+
+function inLine<Result>({ number, text }: Line, read: () => Result): Result {
   try {
-    return parseLine(text);
+    return read();
   } catch (error) {
     const problem = isForeignExport(text)
       ? 'a Consul or etcd export starts here; import it from a separate file'

@@ -1,7 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { parseJson } from '../json.ts';
 import { asUtf8, linesOf } from './lines.ts';
-import { formatLine, parseLine, type ExportLine, type Stored } from './records.ts';
+import { formatLine, lineOf, type ExportLine, type Stored } from './records.ts';
+
+const parseLine = (text: string): ReturnType<typeof lineOf> => lineOf(parseJson(text));
 
 const bytes = fc.oneof(
   fc.string().map((text) => Buffer.from(text)),

@@ -2,7 +2,6 @@ import { isWellFormed, utf8Decode } from '@skerry/base';
 import { isFlags, valueTypes, type FieldKinds, type ValueType } from '@skerry/protocol';
 import type { ListPage } from '../database.ts';
 import { shownType } from '../shown.ts';
-import { parseJson } from '../json.ts';
 
 /** What of a view is kept: not what only says how it came about. */
 interface Kept {
@@ -115,9 +114,8 @@ function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64');
 }
 
-/** Reads a line back. Throws an Error that says what is wrong with it, and what to do. */
-export function parseLine(text: string): ExportLine {
-  const line = parseJson(text);
+/** Reads the JSON value of a line. Throws an Error that says what is wrong with it, and what to do. */
+export function lineOf(line: unknown): ExportLine {
   if (typeof line !== 'object' || line === null) throw new Error('expected a JSON object with a "key" field');
   const fields = new Map(Object.entries(line));
   if (fields.has('skerry')) return markOf(fields);
@@ -204,7 +202,7 @@ function takeList(fields: Fields, name: string): Uint8Array[] {
   return list.map((each) => (isEncoded ? decodeBase64(each, encoded) : toText(each, name)));
 }
 
-function toText(value: unknown, name: string): Uint8Array {
+export function toText(value: unknown, name: string): Uint8Array {
   if (typeof value !== 'string')
     throw new Error(
       `"${name}" must be a string: quote it, as in "${String(value)}", or encode JSON values with jq's tojson`,
@@ -214,10 +212,15 @@ function toText(value: unknown, name: string): Uint8Array {
 }
 
 export function decodeBase64(value: unknown, name: string): Uint8Array {
-  const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : null;
-  // Node passes over what is no base64, and would make other bytes of it.
-  if (bytes === null || bytes.toString('base64') !== value) throw new Error(`"${name}" is not valid base64`);
+  const bytes = fromBase64(value);
+  if (bytes === null) throw new Error(`"${name}" is not valid base64`);
   return bytes;
+}
+
+/** Null unless `value` is canonical base64. Node skips other characters, and would return wrong bytes. */
+export function fromBase64(value: unknown): Uint8Array | null {
+  const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : null;
+  return bytes?.toString('base64') === value ? bytes : null;
 }
 
 function toTotal(value: unknown): bigint {

@@ -21,3 +21,8 @@ export function refusalOf(error: unknown): { readonly reason: string; readonly k
   // Many that are too large are one reason, which names the limit and its setting.
   return { reason: message, kind: message.replace(/ \d+ bytes, the limit/, ' more bytes, the limit') };
 }
+
+/** False if the write that failed with `error` is known to have had no effect. */
+export function mayHaveApplied(error: unknown): boolean {
+  return !isTypedError(error) || !error.definite;
+}

@@ -13,19 +13,28 @@ export interface Skipped {
   readonly harmless?: boolean;
 }
 
+/** An unfinished import names this many of its keys, unless it is verbose. */
+const namesShownMax = 5;
+
 /** What an import or an export has done so far. */
 export class Copy {
   readonly #done: 'imported' | 'exported';
   readonly #skipped: Skipped[] = [];
   readonly #leftOut: Skipped[] = [];
   readonly #warnings: string[] = [];
+  /** The first of the keys that were written, or all of them with `keepsAllNames`. */
+  readonly #written: string[] = [];
+  /** The keys whose write failed without a known outcome. */
+  readonly #uncertain: string[] = [];
+  readonly #namesMax: number;
   /** The number of files that `--sync` removed, or null without that flag. */
   removed: number | null = null;
   keys = 0;
   bytes = 0;
 
-  constructor(done: 'imported' | 'exported') {
+  constructor(done: 'imported' | 'exported', { keepsAllNames = false }: { readonly keepsAllNames?: boolean } = {}) {
     this.#done = done;
+    this.#namesMax = keepsAllNames ? Infinity : namesShownMax;
   }
 
   get total(): number {
@@ -35,6 +44,15 @@ export class Copy {
   copied(bytes: number): void {
     this.keys++;
     this.bytes += bytes;
+  }
+
+  written(key: string, bytes: number): void {
+    this.copied(bytes);
+    if (this.#written.length < this.#namesMax) this.#written.push(key);
+  }
+
+  mayHaveWritten(key: string): void {
+    this.#uncertain.push(key);
   }
 
   skip(skipped: Skipped): void {
@@ -60,7 +78,7 @@ export class Copy {
   ): ExitCode {
     const skipped = this.#skipped.toSorted((a, b) => (a.name < b.name ? -1 : 1));
     const { keys, bytes, removed } = this;
-    for (const warning of this.#warnings) terminal.err(`Warning: ${warning}\n`);
+    this.#printWarnings(terminal);
     if (output === 'json') {
       const leftOut = this.#leftOut.length === 0 ? {} : { leftOut: this.#leftOut.map(told) };
       terminal.out(
@@ -80,6 +98,27 @@ export class Copy {
       terminal.out(`${this.#done} ${countOf(keys, 'key')}, ${bytes} bytes; skipped ${skipped.length}${removal}\n`);
     }
     return skipped.every(({ harmless }) => harmless === true) ? exitCode.valid : exitCode.incomplete;
+  }
+
+  /** Reports on standard error what an import had done when it failed or was interrupted. */
+  printUnfinished(terminal: Terminal, { verbose }: { readonly verbose: boolean }): void {
+    this.#printWarnings(terminal);
+    terminal.err(verbose ? listed('skipped', this.#skipped) : counted('skipped', this.#skipped));
+    const names = (keys: readonly string[], count: number): string => {
+      const shown = keys.slice(0, this.#namesMax).map(visible);
+      const rest = count > shown.length ? ` and ${count - shown.length} more (use -v to list all)` : '';
+      return verbose ? shown.map((key) => `\n  ${key}`).join('') : ` ${shown.join(', ')}${rest}`;
+    };
+    const { keys } = this;
+    const unknown = this.#uncertain.length;
+    if (keys > 0)
+      terminal.err(`The import is incomplete. It imported ${countOf(keys, 'key')}:${names(this.#written, keys)}\n`);
+    if (unknown > 0)
+      terminal.err(`${countOf(unknown, 'key')} may have been written:${names(this.#uncertain, unknown)}\n`);
+  }
+
+  #printWarnings(terminal: Terminal): void {
+    for (const warning of this.#warnings) terminal.err(`Warning: ${visible(warning)}\n`);
   }
 }
 

@@ -1,0 +1,18 @@
+import { visible } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
+
+/** Other separators than a slash are deliberate, as in `app:`, `app.` or `app-`. */
+const separatorAtEnd = /[^\p{Letter}\p{Number}\p{Mark}]$/u;
+
+/** Returns a function that takes each name after `prefix`, and warns at the first one that runs into the prefix. */
+export function joinChecker(prefix: string, terminal: Terminal): (name: string) => void {
+  let isSettled = prefix === '' || separatorAtEnd.test(prefix);
+  return (name) => {
+    if (isSettled || /^[/:]/.test(name)) return;
+    isSettled = true;
+    const [given, rest] = [visible(prefix), visible(name)];
+    terminal.err(
+      `Warning: the prefix does not end with a slash, so ${rest} corresponds to the key ${given}${rest}. For ${given}/${rest}, use --prefix ${given}/\n`,
+    );
+  };
+}
