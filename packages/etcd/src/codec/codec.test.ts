@@ -60,9 +60,7 @@ describe.each(routes.map(({ method }) => [method.path, method] as const))('the c
     const property = fc.property(messages(definitions.lookupType(method.response)), (plain) => {
       const response = requestOfJson(method.response, JSON.stringify(plain));
       expect(decodePlain(method.response, grpcFrame(method, response).subarray(5))).toEqual(plain);
-      expect(requestOfJson(method.response, JSON.stringify(jsonOfResponse(method.response, response)))).toEqual(
-        response,
-      );
+      expect(requestOfJson(method.response, jsonOfResponse(method.response, response).toString())).toEqual(response);
     });
     fc.assert(property, { numRuns: 25 });
   });

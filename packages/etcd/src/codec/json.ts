@@ -103,21 +103,50 @@ function invalid(name: string, problem: string): Error {
   return refusal('INVALID_ARGUMENT', `${name} ${problem}`);
 }
 
+/** Text beyond this length moves into a buffer, so that a long response is never on the heap as a whole. */
+const pieceLength = 64 * 1_024;
+
 /** The JSON form of a response of the message type `type`: integers are strings, and default values are omitted. */
-export function jsonOfResponse(type: string, response: unknown): Fields {
-  const json: Fields = {};
-  for (const field of fieldsOf(type)) {
-    const value = (response as Fields)[field.name];
-    if (!value || (value as { readonly length?: number }).length === 0) continue;
-    json[field.protoName] = Array.isArray(value) ? value.map((each) => jsonOf(field, each)) : jsonOf(field, value);
-  }
-  return json;
+export function jsonOfResponse(
+  type: string,
+  response: unknown,
+  { open = '', close = '' }: { readonly open?: string; readonly close?: string } = {},
+): Buffer {
+  const pieces: Buffer[] = [];
+  let text = open;
+  const writeValue = (field: FieldSchema, value: unknown): void => {
+    if (field.kind === 'message') writeMessage(field.message, value as Fields);
+    else text += JSON.stringify(scalarJson(field, value));
+    if (text.length < pieceLength) return;
+    pieces.push(Buffer.from(text));
+    text = '';
+  };
+  const writeMessage = (name: string, message: Fields): void => {
+    let separator = '';
+    text += '{';
+    for (const field of fieldsOf(name)) {
+      const value = message[field.name];
+      if (!value || (value as { readonly length?: number }).length === 0) continue;
+      text += `${separator}"${field.protoName}":`;
+      separator = ',';
+      if (Array.isArray(value)) {
+        for (const [at, each] of value.entries()) {
+          text += at === 0 ? '[' : ',';
+          writeValue(field, each);
+        }
+        text += ']';
+      } else writeValue(field, value);
+    }
+    text += '}';
+  };
+  writeMessage(type, response as Fields);
+  const last = Buffer.from(text + close);
+  return pieces.length === 0 ? last : Buffer.concat([...pieces, last]);
 }
 
-function jsonOf({ kind, message, values }: FieldSchema, value: unknown): unknown {
+function scalarJson({ kind, values }: FieldSchema, value: unknown): unknown {
   switch (kind) {
     case 'message':
-      return jsonOfResponse(message, value);
     case 'bool':
     case 'string':
       return value;
@@ -127,7 +156,7 @@ function jsonOf({ kind, message, values }: FieldSchema, value: unknown): unknown
     case 'int':
       return String(value);
     case 'enum':
-      return values[value as number];
+      return values[value as number] ?? value;
   }
 }
 

@@ -95,8 +95,8 @@ class JsonCall extends Call {
   }
 
   protected encode(response: unknown): Buffer {
-    const json = JSON.stringify(jsonOfResponse(this.route.method.response, response));
-    return Buffer.from(this.route.kind === 'unary' ? json : `{"result":${json}}\n`);
+    const envelope = this.route.kind === 'unary' ? {} : { open: '{"result":', close: '}\n' };
+    return jsonOfResponse(this.route.method.response, response, envelope);
   }
 
   protected writeOnly(bytes: Buffer): void {
