@@ -1,6 +1,7 @@
 import { documentDepthMax } from '@skerry/crdt';
 import { checkMembers, checkName, contentText, isMembers, type Members } from './content.ts';
 import { DocumentError } from './jobs.ts';
+import { equalsLiteral, Repeated } from './literals.ts';
 
 /*
  * Both kinds of patch edit an Automerge draft in place, and touch only what they name, so that they merge like a client's edits. The
@@ -22,12 +23,12 @@ export function applyMergePatch(draft: Members, patch: unknown): void {
   }
 }
 
-/** RFC 6902. After an error, the caller discards the draft. */
-export function applyJsonPatch(draft: Members, patch: unknown): void {
+/** RFC 6902. `literals` is the same patch from `parseLiterals`. After an error, the caller discards the draft. */
+export function applyJsonPatch(draft: Members, patch: unknown, literals: unknown): void {
   if (!Array.isArray(patch)) throw invalid('a JSON Patch must be an array of operations');
   for (const [index, operation] of patch.entries()) {
     try {
-      applyOperation(draft, operation);
+      applyOperation(draft, operation, (literals as readonly Members[])[index] as Members);
     } catch (error) {
       throw error instanceof DocumentError
         ? new DocumentError(error.code, `operation ${index}: ${error.message}`)
@@ -42,8 +43,11 @@ interface Pointer {
   readonly steps: readonly string[];
 }
 
-function applyOperation(root: Members, operation: unknown): void {
+function applyOperation(root: Members, operation: unknown, literal: Members): void {
   if (!isMembers(operation)) throw invalid('must be an object');
+  // The last of two would silently turn a test into a write (appendix A.13).
+  for (const name of ['op', 'path'])
+    if (literal[name] instanceof Repeated) throw invalid(`${name} must occur only once`);
   const path = pointerIn(operation, 'path');
   switch (operation['op']) {
     case 'add':
@@ -60,12 +64,14 @@ function applyOperation(root: Members, operation: unknown): void {
     case 'move':
       return move(root, pointerIn(operation, 'from'), path);
     case 'test':
-      if (contentText(valueIn(operation)) !== contentText(valueAt(root, path)))
-        throw conflict(`the test of ${JSON.stringify(path.text)} failed`);
-      return;
+      return test(root, path, valueIn(literal));
     default:
       throw invalid('op must be add, remove, replace, move, copy or test');
   }
+}
+
+function test(root: Members, path: Pointer, literal: unknown): void {
+  if (!equalsLiteral(valueAt(root, path), literal)) throw conflict(`the test of ${JSON.stringify(path.text)} failed`);
 }
 
 function pointerIn(operation: Members, field: 'path' | 'from'): Pointer {

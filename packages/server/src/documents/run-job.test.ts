@@ -101,6 +101,10 @@ describe('a patch', () => {
     ['{"a": 1e999}', 'BAD_REQUEST', 'exceeds the range'],
     ['{"a": "\\ud800"}', 'BAD_REQUEST', 'lone surrogate'],
     ['{"a": 1,}', 'BAD_REQUEST', 'not valid JSON'],
+    ['[{"op": "test", "path": "/s", "value": 1, "op": "remove"}]', 'BAD_REQUEST', 'op must occur only once'],
+    [[{ op: 'test', path: '/s' }], 'BAD_REQUEST', 'value is required'],
+    [[{ op: 'test', path: '/x', value: null }], 'PATCH_CONFLICT', 'does not exist'],
+    [[{ op: 'test', path: '/l/-', value: 1 }], 'PATCH_CONFLICT', 'does not exist'],
     ['7', 'BAD_REQUEST', 'must be a JSON object'],
   ])('%j is rejected with %s', (patch, code, detail) => {
     const outcome = tryPatch(documentOf({ l: [1], s: 'text' }), patch);
@@ -121,6 +125,32 @@ describe('a patch', () => {
     expect(textOf(chunks)).toBe(text);
     expect(tryPatch(chunks, text)).toEqual({ kind: 'done', result: null });
     expect(tryPatch(chunks, '[{"op": "test", "path": "/n", "value": 9007199254740992}]').kind).toBe('rejected');
+  });
+
+  test.each([
+    ['1', '1.0', true],
+    ['0', '-0e3', true],
+    ['1e20', '100000000000000000000', true],
+    ['10000000000000000', '1e16', true],
+    ['[{"a": 9007199254740993}]', '[{"a": 9007199254740993.0}]', true],
+    ['9007199254740992', '9007199254740993.0', false],
+    ['9007199254740992.0', '9007199254740993', false],
+    ['0.1', '0.10000000000000001', true],
+    ['1', '"1"', false],
+    ['"1"', '1', false],
+    ['1', 'true', false],
+    ['null', 'null', true],
+    ['null', '0', false],
+    ['"\\u00e9"', '"e\\u0301"', false],
+    ['[1, 2]', '[2, 1]', false],
+    ['[1, 2]', '[1]', false],
+    ['[]', '{}', false],
+    ['{"a": 1, "b": null}', '{"a": 1}', false],
+    ['{"op": 2}', '{"op": 1, "op": 2}', true],
+  ])('that tests %s against %s passes: %s', (stored, tested, passes) => {
+    const chunks = patched([], `[{"op": "add", "path": "/v", "value": ${stored}}]`);
+    const outcome = tryPatch(chunks, `[{"op": "test", "path": "/v", "value": ${tested}, "ignored": 1}]`);
+    expect(outcome).toMatchObject(passes ? { kind: 'done', result: null } : { code: 'PATCH_CONFLICT' });
   });
 
   test('merges with concurrent patches and with the edits of a client, also in a new document', () => {

@@ -2,6 +2,7 @@ import { DecodeError } from '@skerry/base';
 import type { DocumentEngine } from '@skerry/crdt';
 import { contentText, parseContent } from './content.ts';
 import { DocumentError, type DocumentJob, type JobOutcome, type JobResults } from './jobs.ts';
+import { parseLiterals } from './literals.ts';
 import { applyJsonPatch, applyMergePatch } from './patches.ts';
 
 /** Chunks are compressed, so their size does not limit what the node has to hold and send. */
@@ -39,8 +40,11 @@ function resultOf(engine: DocumentEngine, job: DocumentJob): JobResults[keyof Jo
       return engine.compact(job.chunks);
     case 'patch': {
       const patch = parseContent(job.patch);
-      const apply = job.format === 'mergePatch' ? applyMergePatch : applyJsonPatch;
-      const { change } = engine.change(job.chunks, job.actor, (draft) => apply(draft, patch));
+      const { change } = engine.change(job.chunks, job.actor, (draft) =>
+        job.format === 'mergePatch'
+          ? applyMergePatch(draft, patch)
+          : applyJsonPatch(draft, patch, parseLiterals(job.patch)),
+      );
       // A patch without any operation still creates a missing document.
       return change ?? (job.chunks.length === 0 ? engine.compact([]) : null);
     }
