@@ -137,9 +137,17 @@ export interface Idempotency {
   readonly keepMs: number;
   /**
    * What happens if the name is unknown. `write` applies the operation and records its result. The other modes ignore the operation:
-   * `lookup` responds with `refused`, and `mark` records a success.
+   * `lookup` responds with `refused`, `mark` records a success, and `fail` records `failure`.
    */
-  readonly mode: 'write' | 'lookup' | 'mark';
+  readonly mode: 'write' | 'lookup' | 'mark' | 'fail';
+  /** Present with the mode `fail`. Until the cluster is finalized, a node treats that mode as `lookup`. */
+  readonly failure?: FailedCondition | undefined;
+}
+
+/** A condition that the server evaluated itself, and that did not hold. */
+export interface FailedCondition {
+  readonly code: 'PATCH_CONFLICT' | 'PRECONDITION_FAILED';
+  readonly detail: string;
 }
 
 export interface ClientRequest {

@@ -133,6 +133,7 @@ const featureOfResult: Readonly<Record<CommandResult['kind'], string | null>> = 
   declined: 'boundedCounter',
   leaseOrder: splitFeature,
   keyReused: idempotencyFeature,
+  conditionFailed: idempotencyFeature,
   program: revisionsFeature,
   leaseAt: revisionsFeature,
   compact: revisionsFeature,

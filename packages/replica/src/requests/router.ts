@@ -15,6 +15,7 @@ import type { Effects, RequestHandle } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { refusalOf, type Refusal } from '../turn/validate.ts';
 import { behindOf, readAnswer } from '../writes/answers.ts';
+import { idAtVersion } from './failed-condition.ts';
 import { LaggingWatches } from './lagging-watches.ts';
 import { OpenRequest, type RequestTable } from './open-request.ts';
 import { regionCallOf, RegionStage } from './region-stage.ts';
@@ -109,7 +110,10 @@ export class RequestRouter {
   }
 
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
-  request(handle: RequestHandle, request: ClientRequest, isAdmitted = false): void {
+  request(handle: RequestHandle, given: ClientRequest, isAdmitted = false): void {
+    // The request may be forwarded to a node of the previous release.
+    const id = given.id && idAtVersion(given.id, this.#turn.versions.cluster);
+    const request = id === undefined || id === given.id ? given : { ...given, id };
     const split = regionCallOf(request);
     const open = new OpenRequest(this.#table, handle, split?.request ?? request, null);
     open.regionCall = split?.call ?? null;

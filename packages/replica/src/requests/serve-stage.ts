@@ -39,6 +39,7 @@ import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/leas
 import { withLimit } from '../writes/limited.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteEnd } from '../writes/waiting-writes.ts';
+import { idAtVersion } from './failed-condition.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
@@ -251,7 +252,7 @@ export class ServeStage {
       const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#turn.options.limits);
       if (tooLarge !== null) return tooLarge;
     }
-    const command = toCommand(operation, id, request.author);
+    const command = toCommand(operation, idAtVersion(id, partition.state.header.clusterVersion), request.author);
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
     if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, asker: open }))
       return null;

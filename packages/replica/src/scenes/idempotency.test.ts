@@ -57,6 +57,27 @@ describe('a consistent write with an idempotency key', () => {
     expect(total(world, 'n1', 'c')).toBe('1');
   });
 
+  const failure = { code: 'PATCH_CONFLICT', detail: 'the test failed' } as const;
+
+  test('repeats a condition that failed in the server, also without a quorum and after a restart', () => {
+    const world = started();
+    world.run(2_000);
+    const failed = { kind: 'error', ...failure };
+    expect(attempt(world, 'n1', add('c'), { mode: 'fail', failure })).toEqual(failed);
+    world.run(1_000);
+    world.crash('n2');
+    world.start('n2');
+    for (const consistent of [true, false]) expect(attempt(world, 'n2', add('c', consistent))).toEqual(failed);
+    expect(total(world, 'n1', 'c')).toBeNull();
+  });
+
+  test('records no such condition before finalization', () => {
+    const world = new World({ keepsPreviousVersion: true });
+    world.awaitLeader();
+    expect(attempt(world, 'n1', add('c'), { mode: 'fail', failure })).toMatchObject({ outcome: 'refused' });
+    expect(attempt(world, 'n2', add('c'))).toMatchObject({ view: { total: '1' } });
+  });
+
   test('repeats a refusal, but not an error', () => {
     const world = started();
     const refused = attempt(world, 'n1', swap('k', 'new', 'old'));

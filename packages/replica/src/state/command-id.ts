@@ -1,5 +1,5 @@
-import type { Idempotency } from '@skerry/api';
-import type { ByteReader, ClientId } from '@skerry/base';
+import type { FailedCondition, Idempotency } from '@skerry/api';
+import { assertPresent, type ByteReader, type ClientId } from '@skerry/base';
 import { readClient } from './fields.ts';
 import { noteLayout, type Note } from './history/note.ts';
 import { count, oneOf, record, text, type Field } from './record.ts';
@@ -19,12 +19,28 @@ export interface CommandId {
 const idempotencyMark = 0;
 const noteMark = 1;
 
-const idempotencyLayout = record<Idempotency>({
+const idempotencyFields = record<Omit<Idempotency, 'failure'>>({
   name: text,
   fingerprint: text,
   keepMs: count,
-  mode: oneOf('idempotency mode', ['write', 'lookup', 'mark']),
+  mode: oneOf('idempotency mode', ['write', 'lookup', 'mark', 'fail']),
 });
+export const failureLayout: Field<FailedCondition> = record<FailedCondition>({
+  code: oneOf('error code', ['PATCH_CONFLICT', 'PRECONDITION_FAILED']),
+  detail: text,
+});
+
+const idempotencyLayout: Field<Idempotency> = {
+  write(w, idempotency) {
+    idempotencyFields.write(w, idempotency);
+    if (idempotency.mode === 'fail')
+      failureLayout.write(w, assertPresent(idempotency.failure, 'the mode has a failure'));
+  },
+  read(r) {
+    const fields = idempotencyFields.read(r);
+    return fields.mode === 'fail' ? { ...fields, failure: failureLayout.read(r) } : fields;
+  },
+};
 
 /** Spelled out: each node reads one for every write, and fields by their names cost several times as much. */
 export const commandId: Field<CommandId> = {

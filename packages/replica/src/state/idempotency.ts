@@ -102,6 +102,11 @@ export class IdempotencyRecords {
     const replayed = this.replay(idempotency);
     if (replayed !== null) return replayed;
     if (idempotency.mode === 'lookup') return noEarlierAttempt;
+    if (idempotency.failure !== undefined) {
+      const failed = { kind: 'conditionFailed', failure: idempotency.failure } as const;
+      this.add(idempotency, failed, null);
+      return failed;
+    }
     const dotBefore = this.#header.lastDot;
     const result = idempotency.mode === 'mark' ? ({ kind: 'applied', stamp: null } as const) : write();
     const { origin, lastDot } = this.#header;

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '@skerry/base';
 import type { Dot, Stamp, Value } from '@skerry/crdt';
-import { programResultBytes, type ReplicaErrorCode } from '@skerry/api';
+import { programResultBytes, type FailedCondition, type ReplicaErrorCode } from '@skerry/api';
 import {
   bool,
   bytes,
@@ -16,6 +16,7 @@ import {
   keyValue,
   type Field,
 } from './record.ts';
+import { failureLayout } from './command-id.ts';
 import type { LeaseOrder } from './leases/lease-order.ts';
 import { programResultFields, type ProgramResult } from './program/layout.ts';
 
@@ -38,6 +39,8 @@ export type CommandResult =
   /** `revision` is the latest one. A compaction is refused if its revision is `compacted` already, or lies in the `future`. */
   | { readonly kind: 'compact'; readonly verdict: 'applied' | 'compacted' | 'future'; readonly revision: number }
   | Rejection
+  /** A condition that the server evaluated, as recorded under an idempotency key. Only a finalized cluster has this result. */
+  | { readonly kind: 'conditionFailed'; readonly failure: FailedCondition }
   /** The idempotency key belongs to a different write. */
   | { readonly kind: 'keyReused' }
   /** The fence was first. */
@@ -125,6 +128,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
   keyReused: [20, {}],
+  conditionFailed: [25, { failure: failureLayout }],
   program: [40, programResultFields],
   rejected: [30, { code: oneOf('error code', rejectionCodes), detail: text }],
   leaseAt: [60, { ttlMs: count, revision: count }],
@@ -148,6 +152,7 @@ export function readBytes(result: CommandResult): number {
 /** True for results of some tens of bytes, whatever they tell of. */
 export function isSmallResult(result: CommandResult): boolean {
   const { kind } = result;
+  if (kind === 'conditionFailed') return false;
   if (kind === 'program') return programResultBytes(result) <= 32;
   return kind !== 'refused' && kind !== 'rejected' && kind !== 'txn' && kind !== 'updated' && kind !== 'declined';
 }

@@ -123,6 +123,8 @@ export function writeAnswer(operation: WriteKind, ticket: string, end: WriteEnd)
       return compactAnswer(end);
     case 'rejected':
       return errorAnswer(end.code, end.detail);
+    case 'conditionFailed':
+      return { kind: 'error', ...end.failure };
     case 'program':
       return programAnswer(end);
     case 'keyReused':

@@ -6,7 +6,8 @@ import { DocumentWorkers } from '../documents/document-workers.ts';
 import { DocumentError, type Chunk, type DocumentJob, type JobResults, type PatchFormat } from '../documents/jobs.ts';
 import type { ClientLimits } from '../limits.ts';
 import type { Asking } from './asking.ts';
-import { expectAnswer, keyBody, requireInTime } from './bodies.ts';
+import { expectAnswer, keyBody, problemOf, requireInTime } from './bodies.ts';
+import { failing } from './idempotency.ts';
 import { bodyText, readContentType } from './json.ts';
 import { countdown, pathRest, timeoutMsOf, type Parameters } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
@@ -23,6 +24,11 @@ const patchFormats: ReadonlyMap<string, PatchFormat> = new Map([
 /** A patch compacts a document of so many chunks. The number is random, so that nodes rarely compact concurrently. */
 const compactChunks = { min: 32, max: 96 };
 const compactTimeoutMs = 5_000;
+/** How long a quorum-less patch waits for a quorum to record its conflict. */
+const recordTimeoutMs = 250;
+
+/** Only carries an idempotency key, and is never applied. */
+const noChange = { type: 'document', action: 'change', bytes: new Uint8Array(0), operations: 0 } as const;
 
 type DocumentView = Extract<ValueView, { type: 'document' }>;
 
@@ -106,7 +112,7 @@ export class DocumentRoutes {
       change = await this.#run(reply, view, { kind: 'patch', chunks, ...given, actor: actorFor(chunks, idempotency) });
     } catch (error) {
       // A patch that an earlier attempt applied may no longer fit the document.
-      const earlier = error instanceof HttpError ? await this.#earlierAttempt(patching, 'lookup') : null;
+      const earlier = error instanceof HttpError ? await this.#failed(patching, error) : null;
       if (earlier === null) throw error;
       return sendWritten(reply, earlier, asking.region);
     }
@@ -127,7 +133,7 @@ export class DocumentRoutes {
 
   async #unchanged(patching: Patching, { version }: KeyAnswer): Promise<KeyAnswer> {
     const { reply, parameters, timeoutMs } = patching;
-    const earlier = await this.#earlierAttempt(patching, 'mark');
+    const earlier = await this.#earlierAttempt(inMode(patching, 'mark'));
     if (earlier !== null) return { ...earlier, version: earlier.version ?? version };
     const answer = { kind: 'key', valid: true, timeout: false, value: null, version, outcome: 'applied' } as const;
     if ((parameters.regions ?? 1) === 1) return answer;
@@ -139,14 +145,25 @@ export class DocumentRoutes {
     return { ...answer, replicatedTo, timeout };
   }
 
-  /** The result that the region has for the request's idempotency key, or null. The empty change is never applied. */
-  async #earlierAttempt(patching: Patching, mode: 'lookup' | 'mark'): Promise<KeyAnswer | null> {
+  /** Records a conflict, so that a retry gets it even if the patch fits by then. Returns the result of an earlier attempt, or null. */
+  async #failed(patching: Patching, { problem: { code, detail } }: HttpError): Promise<KeyAnswer | null> {
+    const { idempotency, parameters, timeoutMs } = patching;
+    if (idempotency === undefined || code !== 'PATCH_CONFLICT') return this.#earlierAttempt(inMode(patching, 'lookup'));
+    const recording = { ...patching, idempotency: failing(idempotency, { code, detail }) };
+    if (parameters.consistent !== false) return this.#earlierAttempt(recording);
+    // An earlier attempt may still be pending. Only a quorum can record the conflict, and the caller must not depend on one.
+    const pending = await this.#earlierAttempt(inMode(patching, 'lookup'));
+    if (pending !== null) return pending;
+    const briefly = { ...recording, parameters: {}, timeoutMs: Math.min(timeoutMs ?? Infinity, recordTimeoutMs) };
+    const answer = await this.#update(briefly, noChange);
+    if (answer.kind === 'error' && answer.code === 'PATCH_CONFLICT') throw problemOf(answer);
+    return answer.kind === 'key' && answer.valid ? answer : null;
+  }
+
+  /** The result that the region has for the request's idempotency key, or null. A recorded conflict is thrown. */
+  async #earlierAttempt(patching: Patching): Promise<KeyAnswer | null> {
     if (patching.idempotency === undefined) return null;
-    const nothing = { type: 'document', action: 'change', bytes: new Uint8Array(0), operations: 0 } as const;
-    const answer = expectAnswer(
-      await this.#update({ ...patching, idempotency: { ...patching.idempotency, mode } }, nothing),
-      'key',
-    );
+    const answer = expectAnswer(await this.#update(patching, noChange), 'key');
     requireInTime(answer);
     return answer.outcome === 'refused' ? null : answer;
   }
@@ -184,6 +201,11 @@ export class DocumentRoutes {
     const options = { operations: view?.operations ?? 0, isWanted: () => !reply.raw.destroyed };
     return this.#workers.run(job, options).catch(throwAsProblem);
   }
+}
+
+function inMode(patching: Patching, mode: 'lookup' | 'mark'): Patching {
+  const { idempotency } = patching;
+  return { ...patching, idempotency: idempotency && { ...idempotency, mode } };
 }
 
 function throwAsProblem(error: unknown): never {

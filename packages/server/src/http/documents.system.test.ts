@@ -86,3 +86,24 @@ test('a patch that fails or has another type changes nothing', async () => {
   expect([plain.status, plain.headers.get('accept-patch')]).toEqual([415, expect.stringContaining('merge-patch')]);
   expect(await contentOf('none')).toBeNull();
 });
+
+test.each(['true', 'false'])(
+  'a retry gets the first conflict although it fits now, with consistent=%s',
+  async (consistent) => {
+    await region.untilFinalized();
+    for (const op of ['test', 'replace']) {
+      const key = `late-${op}-${consistent}`;
+      const operations = [
+        { op, path: '/state', value: 'ready' },
+        { op: 'add', path: '/done', value: true },
+      ];
+      const send = (): Promise<HttpResult> =>
+        patch(`${key}?consistent=${consistent}`, operations, { headers: { 'idempotency-key': 'k' } });
+      await patch(key, op === 'test' ? { state: 'new' } : {});
+      const first = await send();
+      await patch(key, { state: 'ready' });
+      expect([first.status, (await send()).body]).toEqual([409, first.body]);
+      expect(await contentOf(key)).toEqual({ state: 'ready' });
+    }
+  },
+);

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Idempotency } from '@skerry/protocol';
+import type { FailedCondition, Idempotency } from '@skerry/protocol';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { tokenOf } from '../access/callers.ts';
 import { readQuery } from './parameters.ts';
@@ -26,6 +26,15 @@ export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions):
   reply.header('skerry-idempotency', 'honored');
   const name = digest([tokenOf(request.headers), target, key]);
   return { name, fingerprint: fingerprintOf(request), keepMs, mode: 'write' };
+}
+
+/** The region stores the detail, which can quote a long part of the request. */
+const detailLengthMax = 2_048;
+
+/** Records `failure` as the request's result, unless an earlier attempt has one. */
+export function failing(idempotency: Idempotency, { code, detail }: FailedCondition): Idempotency {
+  const shortened = detail.slice(0, detailLengthMax).replace(/\p{Surrogate}$/u, '');
+  return { ...idempotency, mode: 'fail', failure: { code, detail: shortened } };
 }
 
 function fingerprintOf({ method, routeOptions, url, headers, body }: FastifyRequest): string {

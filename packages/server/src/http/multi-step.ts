@@ -1,8 +1,9 @@
-import type { Idempotency } from '@skerry/protocol';
+import type { FailedCondition, Idempotency } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import type { Asking } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
+import { failing } from './idempotency.ts';
 
 export interface MultiStepOptions {
   /** The key or prefix that the request names. */
@@ -32,20 +33,25 @@ export class MultiStepRequest {
 
   /** The recorded result, or null if no attempt has completed. */
   lookup(): Promise<Answer | null> {
-    return this.#send('lookup');
+    return this.#send(this.idempotency && { ...this.idempotency, mode: 'lookup' });
   }
 
   /** Records that the request has completed, unless one of its writes has done so. */
   async complete(): Promise<void> {
-    await this.#send('mark');
+    await this.#send(this.idempotency && { ...this.idempotency, mode: 'mark' });
+  }
+
+  /** Records and throws the failure, or returns the result of an attempt that completed first. Null: nothing could be recorded. */
+  fail(failure: FailedCondition): Promise<Answer | null> {
+    return this.#send(this.idempotency && failing(this.idempotency, failure));
   }
 
   /** The transaction only carries the idempotency key, and is never evaluated. */
-  async #send(mode: 'lookup' | 'mark'): Promise<Answer | null> {
-    if (this.idempotency === undefined) return null;
+  async #send(idempotency: Idempotency | undefined): Promise<Answer | null> {
+    if (idempotency === undefined) return null;
     const key = this.#key;
     const operation = { kind: 'txn', compares: [], then: [{ kind: 'get', key }], otherwise: [] } as const;
-    const options = { key, timeoutMs: this.#leftMs(), idempotency: { ...this.idempotency, mode } };
+    const options = { key, timeoutMs: this.#leftMs(), idempotency };
     const given = await this.#asking.write(this.#reply, operation, options);
     const answer = given.kind === 'txn' ? given : expectAnswer(given, 'key');
     requireInTime(answer);

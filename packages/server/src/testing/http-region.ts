@@ -1,3 +1,4 @@
+import { until } from './until.ts';
 import { bootstrapToken, SecureRegion } from './secure-region.ts';
 
 export interface CallOptions {
@@ -41,6 +42,13 @@ export class HttpRegion {
     const text = await response.text();
     const parsed = JSON.parse(text === '' ? '{}' : text) as Record<string, unknown>;
     return { status: response.status, headers: response.headers, text, body: parsed };
+  }
+
+  /** A new cluster finalizes by itself, shortly after its start. */
+  async untilFinalized(): Promise<void> {
+    const state = async (): Promise<unknown> =>
+      (await this.secure.http('GET /admin/upgrade', { port: 'admin' })).body['state'];
+    await until('the cluster to be finalized', async () => (await state()) === 'finalized');
   }
 
   stop(): Promise<void> {

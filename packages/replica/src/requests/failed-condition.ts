@@ -1,0 +1,9 @@
+import type { WriteId } from '@skerry/api';
+import { isFinalized, type ClusterVersion } from '../state/cluster-version.ts';
+
+/** Version 0.3 cannot record a failed condition, so until finalization the write only looks for an earlier attempt. */
+export function idAtVersion(id: WriteId, version: ClusterVersion): WriteId {
+  if (id.idempotency?.mode !== 'fail' || isFinalized(version)) return id;
+  const { failure: _, ...rest } = id.idempotency;
+  return { ...id, idempotency: { ...rest, mode: 'lookup' } };
+}
