@@ -5,6 +5,7 @@ import { openStorage } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
 import { certificatesOf, followFiles } from './certificates.ts';
 import type { ServerConfig } from './config.ts';
+import { intervalKeysMax } from './heap.ts';
 import type { Fatal } from './fatal.ts';
 import { claimFolder, FolderSettingsError } from './folder/home.ts';
 import {
@@ -135,6 +136,7 @@ export async function startServer(
           ...options,
           history: config.history,
           keepsPreviousVersion: config.clusterVersion === '0.3',
+          intervalKeysMax: intervalKeysMax(),
           hasFrontEnd,
           isSoleVoter,
           isNewRegion: order === 'newRegion',

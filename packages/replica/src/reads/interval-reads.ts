@@ -27,6 +27,8 @@ import { severalCounters } from './revisions.ts';
 export const noQuorumAfterMs = 1_000;
 /** After a pause of the process, the leader's messages are already waiting, so a node with a connection to it waits briefly. */
 const connectedWaitMs = 250;
+/** The heap that the objects of one collected entry take. */
+const entryHeapBytes = 256;
 
 interface Wait {
   readonly run: () => void;
@@ -94,6 +96,7 @@ export function* readInterval(
   const whole = intervalOf(operation);
   const parts = within?.flatMap((prefix) => intersection(whole, prefixInterval(prefix)) ?? []) ?? [whole];
   const selector = new Selector(select);
+  const { intervalKeysMax = Number.POSITIVE_INFINITY } = partition.turn.options;
   let [highest, matchCount, removed] = [0, 0, 0];
   const note = (changed: number): void => {
     highest = Math.max(highest, changed);
@@ -107,8 +110,9 @@ export function* readInterval(
       else {
         note(found.modRevision);
         selector.add(found);
-        held.bytes = selector.bytes;
+        held.bytes = selector.bytes + selector.size * entryHeapBytes;
         if (selector.bytes > intervalBytesMax) return tooLarge;
+        if (selector.size > intervalKeysMax) return tooManyKeys(intervalKeysMax);
       }
     }
     // Without any match, the index is the revision.
@@ -129,6 +133,13 @@ const tooLarge = errorAnswer(
   'LIMIT_EXCEEDED',
   `the response would exceed ${intervalBytesMax} bytes; read fewer keys at a time`,
 );
+
+function tooManyKeys(keysMax: number): Answer {
+  return errorAnswer(
+    'LIMIT_EXCEEDED',
+    `the response would have more than ${keysMax} keys, which is too many for this node's heap; read fewer keys at a time`,
+  );
+}
 
 function answerOf(
   partition: Partition,

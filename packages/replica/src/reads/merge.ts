@@ -6,6 +6,8 @@ type ConflictsPage = Extract<Answer, { kind: 'conflicts' }>;
 
 /** A page is one message, so it ends once its values exceed this size. */
 export const pageBytesMax: number = 1_024 * 1_024;
+/** Each partition contributes a page, and a region can have a thousand partitions. */
+const mergedBytesMax = 4 * pageBytesMax;
 
 export const timedOutList: ListPage = { kind: 'list', entries: [], next: null, timeout: true };
 
@@ -31,9 +33,17 @@ export function mergeLists(pages: readonly ListPage[], limit: number): ListPage 
   const end = pages.flatMap(({ next }) => next ?? []).sort(compareText)[0] ?? null;
   const known = pages.flatMap(({ entries }) => entries).filter(({ key }) => end === null || compareText(key, end) <= 0);
   const entries = known.sort((a, b) => compareText(a.key, b.key)).slice(0, limit);
+  if (pages.length > 1) entries.length = countWithin(entries, mergedBytesMax);
   const next = entries.length < known.length ? (entries.at(-1)?.key ?? null) : end;
   const stalenessMs = Math.max(...pages.map((page) => page.stalenessMs ?? Infinity));
   return { kind: 'list', entries, next, timeout: false, ...(Number.isFinite(stalenessMs) && { stalenessMs }) };
+}
+
+/** The number of entries up to and including the one that reaches `bytesMax`. */
+function countWithin(entries: ListPage['entries'], bytesMax: number): number {
+  let bytes = 0;
+  const last = entries.findIndex(({ value, view }) => (bytes += (value?.length ?? 0) + contentBytes(view)) >= bytesMax);
+  return last < 0 ? entries.length : last + 1;
 }
 
 /**

@@ -19,6 +19,10 @@ describe('a transaction that reads large values', () => {
       detail: expect.stringContaining('6000 bytes, the limit is 5000'),
     });
     expect(txn([], reads(6))).toMatchObject({ code: 'TXN_TOO_LARGE' });
+    const ownWrite: TxnOperation = { kind: 'set', key: 'k', value: new Uint8Array(1_000) };
+    expect(txn([ownWrite, ...reads(6).map((read) => ({ ...read, key: 'k' }))])).toMatchObject({
+      code: 'TXN_TOO_LARGE',
+    });
     expect(valueOf(world.settle(world.call(node, get('k'))))).toBeNull();
     expect(txn(reads(5), reads(5))).toMatchObject({ kind: 'txn', succeeded: true });
     world.settle(world.call(node, set('large', 'small by now')));

@@ -29,7 +29,14 @@ export function refusalOfReads(
     const reads = operations.filter(({ kind }) => kind === 'get');
     // However large they are, so few cannot be too much.
     if (reads.length * valueBytesMax <= txnReadBytesMax) return 0;
-    return reads.reduce((sum, { key }) => sum + sizeOf(key), 0);
+    // A read returns the transaction's own write, which a small request can read hundreds of times.
+    const written = new Map<string, number>();
+    let sum = 0;
+    for (const one of operations) {
+      if (one.kind === 'get') sum += written.get(one.key) ?? sizeOf(one.key);
+      else written.set(one.key, one.kind === 'set' ? one.value.length : 0);
+    }
+    return sum;
   };
   const bytes = Math.max(bytesOf(then), bytesOf(otherwise));
   if (bytes <= txnReadBytesMax) return null;

@@ -114,6 +114,8 @@ export interface ReplicaOptions {
   readonly zone?: string;
   /** How much the node takes beside others. Default 1. */
   readonly weight?: number;
+  /** The most keys that this node holds for the response to one read of an interval. Default: no limit besides the one in bytes. */
+  readonly intervalKeysMax?: number;
   readonly random: Random;
   readonly timing: ReplicaTiming;
   readonly limits: ReplicaLimits;

@@ -24,6 +24,11 @@ export class Selector {
     this.#isInKeyOrder = (selection.sortBy ?? 'key') === 'key' && selection.descending !== true;
   }
 
+  /** The number of entries that it holds. */
+  get size(): number {
+    return this.#entries.length;
+  }
+
   /** Takes the keys in ascending order. */
   add(state: KeyState): void {
     const { countOnly, keysOnly, sortBy } = this.#selection;

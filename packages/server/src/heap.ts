@@ -1,0 +1,16 @@
+import { getHeapStatistics } from 'node:v8';
+
+/* Limits on what a node holds for its callers. They follow the heap's size, which `--max-old-space-size` sets. */
+
+/** A front end needs up to half of this for each key of a response while it encodes the response. */
+const heapBytesPerKey = 2_048;
+
+/** The most keys in the response to one etcd range or Consul listing. */
+export function intervalKeysMax(): number {
+  return Math.floor(getHeapStatistics().heap_size_limit / heapBytesPerKey);
+}
+
+/** The memory that all HTTP rollbacks may hold together. */
+export function rollbackBytesMax(): number {
+  return Math.floor(getHeapStatistics().heap_size_limit / 4);
+}
