@@ -66,6 +66,26 @@ describe('a rollback', () => {
     expect(writes).toHaveLength(2);
   });
 
+  it.each([
+    ['exceeds one transaction', {}, {}, 'TXN_TOO_LARGE', 3],
+    ['meets a purged value', { dryRun: true }, { purged: true }, 'HISTORY_TRIMMED', 1],
+    [
+      'gets no memory',
+      { dryRun: true, reserve: () => ({ kind: 'error', code: 'OVERLOADED', detail: '' }) as const },
+      {},
+      'OVERLOADED',
+      1,
+    ],
+  ])('stops reading as soon as it %s', async (_, options, fields, code, pageCount) => {
+    let pages = 0;
+    const ask = (): Promise<Answer> => {
+      const entry = { ...changed(`p/${++pages}`), ...fields };
+      return Promise.resolve({ kind: 'range', entries: [entry], next: pages < 100 ? entry.key : null, timeout: false });
+    };
+    expect(await rollback(ask, { ...request, ...options })).toMatchObject({ code });
+    expect(pages).toBe(pageCount);
+  });
+
   it('reports how far it got when a later transaction is undecided', async () => {
     const undecided = { ...applied, outcome: 'undecided', timeout: true, ticket: 't' } as const;
     const { ask } = regionWith([changed('p/a'), changed('p/b'), changed('p/c')], applied, undecided);

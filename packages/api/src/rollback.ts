@@ -1,7 +1,7 @@
-import { equalBytes, utf8Length } from '@skerry/base';
+import { compareText, equalBytes, utf8Length } from '@skerry/base';
 import type { Answer, Outcome } from './answers.ts';
 import type { ErrorCode } from './errors.ts';
-import { messageBytesMax, type RangeEntry } from './history.ts';
+import { messageBytesMax, type HistoryEntry, type RangeEntry } from './history.ts';
 import type { Compare, Operation, TxnOperation } from './operations.ts';
 
 /* A rollback is a read of the history followed by conditional writes. The client and the HTTP API share this implementation. */
@@ -21,7 +21,7 @@ export interface PastState {
   readonly recordedOnly?: boolean;
 }
 
-/** Without `revision` and `timeMs`, a single key returns to its previous value. */
+/** Without `revision` and `timeMs`, a single key returns to its last different value. */
 export interface RollbackRequest extends PastState {
   readonly dryRun?: boolean | undefined;
   /** If false, a rollback that exceeds one transaction runs as several. The default is true. */
@@ -30,6 +30,8 @@ export interface RollbackRequest extends PastState {
   readonly ifVersion?: string | null | undefined;
   readonly message?: string | undefined;
   readonly limits: { readonly txnOperationsMax: number; readonly frameBytesMax: number; readonly listLimitMax: number };
+  /** Called before a difference is kept in memory. An error ends the rollback before its first write. */
+  readonly reserve?: ((difference: RangeEntry) => ErrorAnswer | null) | undefined;
 }
 
 export interface RollbackChange {
@@ -69,7 +71,7 @@ export interface RollbackResult {
 
 /** A prefix rollback leaves locks, elections and leased keys to their holders: an old fencing token would break mutual exclusion. */
 const recipeKey = /^skerry\/(?:lock|election)\//;
-/** The caller holds all differences in memory, and HTTP returns them in one response. */
+/** The caller holds all differences in memory. */
 const differenceBytesMax = 256 * 1_024 * 1_024;
 /** Upper bounds for the encoding of one change without its key and value, and of the rest of a request. */
 const changeOverheadBytes = 256;
@@ -78,37 +80,46 @@ const requestOverheadBytes = 1_024 + messageBytesMax;
 /** Reads all registers whose value in the past differs from the current one, in key order. */
 export async function readDifferences(
   ask: AskOperation,
-  { key, prefix, revision, timeMs, recordedOnly }: PastState,
+  past: PastState,
   limit: number,
 ): Promise<readonly RangeEntry[] | ErrorAnswer> {
+  const entries: RangeEntry[] = [];
+  for await (const page of differencePages(ask, past, { limit })) {
+    if ('kind' in page) return page;
+    for (const entry of page) entries.push(entry);
+  }
+  return entries;
+}
+
+/** Yields the differences above the key `after`, page by page. An error is the last item. */
+async function* differencePages(
+  ask: AskOperation,
+  { key, prefix, revision, timeMs, recordedOnly }: PastState,
+  { limit, after: start = '' }: { readonly limit: number; readonly after?: string },
+): AsyncGenerator<readonly RangeEntry[] | ErrorAnswer, void, undefined> {
   const at = {
     ...(revision !== undefined && { revision }),
     ...(timeMs !== undefined && { timeMs }),
     ...(recordedOnly === true && { recordedOnly }),
   };
-  const entries: RangeEntry[] = [];
   let bytes = 0;
-  for (let after: string | null = ''; after !== null;) {
+  for (let after: string | null = start; after !== null;) {
     const page = await ask({ kind: 'range', key, prefix, after, limit, consistent: true, changedOnly: true, ...at });
-    if (page.kind !== 'range' || page.timeout) return readFailure(page);
-    for (const entry of page.entries) {
-      entries.push(entry);
-      bytes +=
-        changeOverheadBytes + entry.key.length + (entry.value?.length ?? 0) + (entry.current?.value?.length ?? 0);
-    }
+    if (page.kind !== 'range' || page.timeout) return yield readFailure(page);
+    for (const { key: changed, value, current } of page.entries)
+      bytes += changeOverheadBytes + changed.length + (value?.length ?? 0) + (current?.value?.length ?? 0);
     if (bytes > differenceBytesMax)
-      return failure('LIMIT_EXCEEDED', `the differences exceed ${differenceBytesMax} bytes; use a longer prefix`);
+      return yield failure('LIMIT_EXCEEDED', `the differences exceed ${differenceBytesMax} bytes; use a longer prefix`);
+    yield page.entries;
     after = page.next;
   }
-  return entries;
 }
 
 export async function rollback(ask: AskOperation, request: RollbackRequest): Promise<RollbackResult | ErrorAnswer> {
   const plan = await planOf(ask, request);
   if ('kind' in plan) return plan;
-  const { changes, skipped, isExpected } = plan;
-  const { txnOperationsMax, frameBytesMax } = request.limits;
-  const batches = batchesOf(changes, request.limits);
+  const { batches, skipped, isExpected } = plan;
+  const changes = batches.flat();
   const result = {
     kind: 'rollback',
     atomic: batches.length <= 1,
@@ -119,12 +130,6 @@ export async function rollback(ask: AskOperation, request: RollbackRequest): Pro
   } as const;
   if (!isExpected) return { ...result, outcome: 'refused', refusedKey: request.key };
   if (request.dryRun === true) return { ...result, outcome: 'planned' };
-  if (!result.atomic && request.atomic !== false)
-    return failure(
-      'TXN_TOO_LARGE',
-      `rolling back ${changes.length} keys is not atomic, because one transaction takes at most ${Math.floor(txnOperationsMax / 2)} keys ` +
-        `and ${frameBytesMax} bytes. Nothing was changed. Use a longer prefix, or allow a rollback that is not atomic`,
-    );
   let applied = 0;
   for (const batch of batches) {
     const answer = await ask(transactionOf(batch, request.message));
@@ -136,7 +141,7 @@ export async function rollback(ask: AskOperation, request: RollbackRequest): Pro
     const { outcome, timeout, ticket } = answer;
     if (outcome !== 'applied') return { ...result, applied, outcome, timeout, ...(ticket !== undefined && { ticket }) };
     if (!answer.succeeded) {
-      const refusedKey = await changedKeyOf(ask, request, batch);
+      const refusedKey = await changedKeyOf(ask, request, { batch, after: changes[applied - 1]?.key ?? '' });
       return { ...result, applied, outcome: 'refused', ...(refusedKey !== undefined && { refusedKey }) };
     }
     applied += batch.length;
@@ -150,62 +155,73 @@ export async function rollback(ask: AskOperation, request: RollbackRequest): Pro
 async function changedKeyOf(
   ask: AskOperation,
   request: RollbackRequest,
-  batch: readonly RollbackChange[],
+  { batch, after }: { readonly batch: readonly RollbackChange[]; readonly after: string },
 ): Promise<string | undefined> {
   if (batch.length === 1) return batch[0]?.key;
-  const entries = await readDifferences(ask, request, request.limits.listLimitMax).catch(() => null);
-  if (entries === null || 'kind' in entries) return undefined;
-  const versions = new Map(
-    entries.filter(({ otherType }) => otherType !== true).map(({ key, current }) => [key, current?.version]),
-  );
-  return batch.find(({ key, version }) => versions.get(key) !== version)?.key;
+  const lastKey = batch.at(-1)?.key ?? '';
+  const unconfirmed = new Map(batch.map(({ key, version }) => [key, version]));
+  try {
+    for await (const page of differencePages(ask, request, { limit: request.limits.listLimitMax, after })) {
+      if ('kind' in page) return undefined;
+      for (const { key, current, otherType } of page)
+        if (otherType !== true && unconfirmed.get(key) === current?.version) unconfirmed.delete(key);
+      if (compareText(page.at(-1)?.key ?? '', lastKey) >= 0) break;
+    }
+  } catch {
+    return undefined;
+  }
+  return [...unconfirmed.keys()][0];
 }
 
 interface Plan {
   readonly skipped: readonly SkippedKey[];
-  readonly changes: readonly RollbackChange[];
+  /** The changes in key order, one list per transaction. */
+  readonly batches: readonly (readonly RollbackChange[])[];
   /** False if the key does not have the version that the caller expects. */
   readonly isExpected: boolean;
 }
 
+/** Stops reading at the first difference that rules the rollback out. */
 async function planOf(ask: AskOperation, request: RollbackRequest): Promise<Plan | ErrorAnswer> {
-  const { prefix, revision, timeMs, ifVersion } = request;
+  const { prefix, revision, timeMs, ifVersion, limits } = request;
   if (prefix && ifVersion !== undefined) return failure('BAD_REQUEST', 'ifVersion applies only to a single key');
   if (revision === undefined && timeMs === undefined)
     return prefix
       ? failure('BAD_REQUEST', 'rolling back a prefix requires a time or a revision')
       : undoPlan(ask, request);
-  // A mistaken time, such as one in seconds, would otherwise delete every key.
-  const differences = await readDifferences(ask, { ...request, recordedOnly: true }, request.limits.listLimitMax);
-  if ('kind' in differences) return differences;
-  if (!prefix && differences[0]?.otherType === true) return otherTypeFailure(request.key);
-  const entries: RangeEntry[] = [];
+  const mustBeAtomic = request.dryRun !== true && request.atomic !== false;
+  const batches = new Batches(limits);
   const skipped: SkippedKey[] = [];
-  for (const entry of differences) {
-    const reason = prefix ? reasonToSkip(entry) : null;
-    if (reason === null) entries.push(entry);
-    else skipped.push({ key: entry.key, reason });
+  // A mistaken time, such as one in seconds, would otherwise delete every key.
+  for await (const page of differencePages(ask, { ...request, recordedOnly: true }, { limit: limits.listLimitMax })) {
+    if ('kind' in page) return page;
+    for (const entry of page) {
+      const reason = prefix ? reasonToSkip(entry) : null;
+      const problem = (reason === null ? problemOf(entry) : null) ?? request.reserve?.(entry) ?? null;
+      if (problem !== null) return problem;
+      if (reason === null) batches.add(changeOf(entry));
+      else skipped.push({ key: entry.key, reason });
+      if (mustBeAtomic && batches.all.length > 1) return notAtomicFailure(limits);
+    }
   }
-  const late = entries.find((entry) => entry.arrivedLate);
-  if (late !== undefined)
+  const isExpected = ifVersion === undefined || batches.all.flat().every(({ version }) => version === ifVersion);
+  return { batches: batches.all, skipped, isExpected };
+}
+
+/** Why the key cannot return to its past value; null if it can. */
+function problemOf({ key, otherType, arrivedLate, purged, modRevision }: RangeEntry): ErrorAnswer | null {
+  if (otherType === true) return otherTypeFailure(key);
+  if (arrivedLate === true)
     return failure(
       'HISTORY_TRIMMED',
-      `${JSON.stringify(late.key)} reached this region only after that time, and may have existed before; roll back in the region that wrote it`,
+      `${JSON.stringify(key)} reached this region only after that time, and may have existed before; roll back in the region that wrote it`,
     );
-  const purged = entries.find((entry) => entry.purged);
-  if (purged !== undefined) return purgedFailure(purged.key, purged.modRevision);
-  const changes = entries.map(({ key, value, current, flags }) => ({
-    key,
-    from: current?.value ?? null,
-    to: value,
-    ...(flags !== undefined && { flags }),
-    version: current?.version ?? null,
-  }));
-  return {
-    changes,
-    skipped,
-    isExpected: ifVersion === undefined || changes.every(({ version }) => version === ifVersion),
-  };
+  return purged ? purgedFailure(key, modRevision) : null;
+}
+
+function changeOf({ key, value, current, flags }: RangeEntry): RollbackChange {
+  const [from, version] = [current?.value ?? null, current?.version ?? null];
+  return { key, from, to: value, ...(flags !== undefined && { flags }), version };
 }
 
 function reasonToSkip({ key, leased, otherType }: RangeEntry): SkippedKey['reason'] | null {
@@ -214,13 +230,11 @@ function reasonToSkip({ key, leased, otherType }: RangeEntry): SkippedKey['reaso
   return leased === true ? 'leased' : null;
 }
 
-/** Undoes the key's latest change. One read returns both values, so no write can come between them. */
-async function undoPlan(ask: AskOperation, { key, ifVersion }: RollbackRequest): Promise<Plan | ErrorAnswer> {
-  const page = await ask({ kind: 'history', key, prefix: false, limit: 2, consistent: true });
-  if (page.kind !== 'history' || page.timeout) return readFailure(page);
-  const [latest, previous] = page.entries;
-  if (latest === undefined || previous === undefined)
-    return failure('NOT_FOUND', `the history of ${JSON.stringify(key)} has no previous value`);
+/** Undoes the latest change of the key's value. The write depends on the latest version, so a write between two reads refuses it. */
+async function undoPlan(ask: AskOperation, { key, ifVersion, limits }: RollbackRequest): Promise<Plan | ErrorAnswer> {
+  const found = await lastDifference(ask, key, limits.listLimitMax);
+  if ('kind' in found) return found;
+  const { latest, previous } = found;
   if (previous.purged) return purgedFailure(key, previous.revision);
   if (latest.deleted) {
     // The history does not show that another type has taken the place of the register.
@@ -228,38 +242,64 @@ async function undoPlan(ask: AskOperation, { key, ifVersion }: RollbackRequest):
     if ('kind' in differences) return differences;
     if (differences[0]?.otherType === true) return otherTypeFailure(key);
   }
-  const [from, to] = [latest.value, previous.value];
-  const { flags } = previous;
+  const { value: to, flags } = previous;
   const version = latest.deleted ? null : latest.version;
-  const isSame = from !== null && to !== null && equalBytes(from, to) && latest.flags === flags;
-  const isExpected = ifVersion === undefined || ifVersion === version;
-  return {
-    changes: isSame ? [] : [{ key, from, to, version, ...(flags !== undefined && { flags }) }],
-    skipped: [],
-    isExpected,
-  };
+  const change = { key, from: latest.value, to, version, ...(flags !== undefined && { flags }) };
+  return { batches: [[change]], skipped: [], isExpected: ifVersion === undefined || ifVersion === version };
 }
 
-function batchesOf(changes: readonly RollbackChange[], limits: RollbackRequest['limits']): RollbackChange[][] {
-  const batches: RollbackChange[][] = [];
-  let bytes = 0;
-  for (const change of changes) {
+/** The key's latest change, and the last earlier one with another value. A deployment often writes the same value again. */
+async function lastDifference(
+  ask: AskOperation,
+  key: string,
+  limitMax: number,
+): Promise<{ readonly latest: HistoryEntry; readonly previous: HistoryEntry } | ErrorAnswer> {
+  let latest: HistoryEntry | undefined;
+  let before: string | null = null;
+  do {
+    const range = before === null ? { limit: Math.min(2, limitMax) } : { limit: limitMax, before };
+    const page: Answer = await ask({ kind: 'history', key, prefix: false, consistent: true, ...range });
+    if (page.kind !== 'history' || page.timeout) return readFailure(page);
+    for (const entry of page.entries) {
+      if (latest === undefined) latest = entry;
+      else if (!isSameValue(latest, entry)) return { latest, previous: entry };
+    }
+    before = page.next;
+  } while (before !== null);
+  return failure(
+    'NOT_FOUND',
+    `the history of ${JSON.stringify(key)} has no previous value that differs from the current one`,
+  );
+}
+
+function isSameValue(a: HistoryEntry, b: HistoryEntry): boolean {
+  return a.value !== null && b.value !== null && a.flags === b.flags && equalBytes(a.value, b.value);
+}
+
+/** Divides changes into transactions that fit the limits. */
+class Batches {
+  readonly all: RollbackChange[][] = [];
+  readonly #limits: RollbackRequest['limits'];
+  /** The size of the last transaction. */
+  #bytes = 0;
+
+  constructor(limits: RollbackRequest['limits']) {
+    this.#limits = limits;
+  }
+
+  add(change: RollbackChange): void {
+    const { txnOperationsMax, frameBytesMax } = this.#limits;
     // The client reserves three bytes per character, and the key appears in the condition and in the write.
     const size = changeOverheadBytes + 6 * utf8Length(change.key) + (change.to?.length ?? 0);
-    const last = batches.at(-1);
-    if (
-      last !== undefined &&
-      2 * (last.length + 1) <= limits.txnOperationsMax &&
-      bytes + size <= limits.frameBytesMax
-    ) {
+    const last = this.all.at(-1);
+    if (last !== undefined && 2 * (last.length + 1) <= txnOperationsMax && this.#bytes + size <= frameBytesMax) {
       last.push(change);
-      bytes += size;
+      this.#bytes += size;
     } else {
-      batches.push([change]);
-      bytes = requestOverheadBytes + size;
+      this.all.push([change]);
+      this.#bytes = requestOverheadBytes + size;
     }
   }
-  return batches;
 }
 
 function transactionOf(changes: readonly RollbackChange[], message: string | undefined): Operation {
@@ -272,6 +312,14 @@ function transactionOf(changes: readonly RollbackChange[], message: string | und
     otherwise: [],
     ...(message !== undefined && { message }),
   };
+}
+
+function notAtomicFailure({ txnOperationsMax, frameBytesMax }: RollbackRequest['limits']): ErrorAnswer {
+  return failure(
+    'TXN_TOO_LARGE',
+    `the rollback is not atomic, because one transaction takes at most ${Math.floor(txnOperationsMax / 2)} keys and ` +
+      `${frameBytesMax} bytes. Nothing was changed. Use a longer prefix, or allow a rollback that is not atomic`,
+  );
 }
 
 function otherTypeFailure(key: string): ErrorAnswer {

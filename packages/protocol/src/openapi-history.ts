@@ -88,7 +88,7 @@ export const historyPaths: JsonObject = {
     parameters: [keyParameter],
     post: operation(
       'rollBackKey',
-      'Restore an earlier value of a register, by default the previous one. Fails with 412 if the key changes meanwhile.',
+      'Restore an earlier value of a register, by default the last different one. Fails with 412 if the key changes meanwhile.',
       [...rollback, ifMatch, ifNoneMatch],
       rolledBack,
     ),

@@ -90,6 +90,40 @@ describe('the command line', () => {
     expect((await run('kv rollback one --to 2999-01-01')).err).toContain('is in the future');
   });
 
+  test('rolls back past writes that repeated the current value, and compares with the same value', async () => {
+    for (const value of ['good', 'bad', 'bad', 'bad', 'bad']) await run('kv set repeated', value);
+    expect((await run('kv diff repeated')).out).toMatch(/-good\n\+bad\n$/);
+    expect((await run('kv rollback repeated')).code).toBe(0);
+    expect((await run('kv get repeated')).out).toBe('good\n');
+    for (const value of ['same', 'same']) await run('kv set constant', value);
+    expect(await run('kv rollback constant')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('no previous value') as string,
+    });
+  });
+
+  test('says why a rollback would delete its key, and asks on a terminal', async () => {
+    await run('kv set doomed 1');
+    const words = ['kv', 'rollback', 'doomed', '--to', String(((await historyOf('doomed'))[0]?.revision ?? 0) - 1)];
+    const answering = (reply: string | null, ...more: string[]): Promise<CommandResult> =>
+      skerry(region.secure.server.clientUrl, [...words, ...more], { env: { SKERRY_ACCESS_TOKEN: alice }, reply });
+    const why = 'deletes doomed in all regions, because it did not exist at revision \\d+ of region-1';
+    expect(await answering('')).toMatchObject({ code: 2, err: expect.stringMatching(`${why}.*\\[y/N\\]`) as string });
+    expect((await run('kv get doomed')).out).toBe('1\n');
+    for (const [reply, ...flags] of [['y'], ['n', '--yes'], [null]] as const) {
+      expect(await answering(reply, ...flags)).toMatchObject({ code: 0, err: expect.stringMatching(why) as string });
+      expect((await run('kv get doomed')).code).toBe(2);
+      await run('kv set doomed 1');
+    }
+    expect((await run('kv rollback doomed --dry-run')).err).toContain('it was deleted before it got its current value');
+  });
+
+  test('names the region whose revisions it lists', async () => {
+    await run('kv set named 1');
+    expect((await run('kv history named')).err).toContain('the revisions of region-1');
+    expect(await historyOf('named')).toMatchObject([{ revisionRegion: 'region-1' }]);
+  });
+
   test('rolls a prefix back to a time in one revision, and a dry run writes nothing', async () => {
     for (const key of ['p/changed', 'p/same', 'p/deleted']) await run(`kv set ${key} old`);
     const time = await markAfter('p/deleted');
@@ -211,6 +245,27 @@ describe('HTTP', () => {
     const entries = await entriesAt('/v1/history/h');
     expect(entries.map(({ value }) => value)).toEqual(['1', null, null]);
     expect((await region.call(`GET /v1/kv/h?revision=${entries[1]?.revision}`)).status).toBe(410);
+  });
+
+  test('repeats a failed precondition for the same Idempotency-Key', async () => {
+    await region.untilFinalized();
+    await run('kv set guarded 1');
+    await run('kv set guarded 2');
+    const headers = { 'if-none-match': '*', 'idempotency-key': 'k' };
+    const first = await region.call('POST /v1/rollback/guarded', { headers });
+    await run('kv del guarded');
+    expect([first.status, (await region.call('POST /v1/rollback/guarded', { headers })).body]).toEqual([
+      412,
+      first.body,
+    ]);
+  });
+
+  test('returns changes that take several chunks', async () => {
+    const time = await markAfter('clock');
+    const values = ['\0', 'é', '"'].map((character) => character.repeat(150_000));
+    for (const [at, body] of values.entries()) await region.call(`PUT /v1/kv/long/${at}`, { body });
+    const { body } = await region.call(`POST /v1/rollback?prefix=long/&time=${time}&dryRun=true`);
+    expect(body).toMatchObject({ outcome: 'planned', changes: values.map((from) => ({ from, to: null })) });
   });
 
   test('rolls a prefix back', async () => {

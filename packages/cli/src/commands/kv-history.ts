@@ -1,3 +1,4 @@
+import { equalBytes } from '@skerry/base';
 import type { Change } from '@skerry/client';
 import { Command, Option } from 'commander';
 import {
@@ -56,15 +57,18 @@ Examples:
   skerry kv history app/ --prefix --since 2h`,
     );
   return onLongSession<HistoryFlags>(context, command, async (session, flags, [key = '']) => {
-    const { terminal, output } = session;
+    const { db, terminal, output } = session;
     reportIfHomeIsDown(session);
     const seen = { count: 0, hasConflicts: false };
     const rows = firstOf(changesOf(session, { key, flags }, seen), flags.limit ?? Infinity);
     const columns = allColumns.filter(({ heading }) => heading !== 'KEY' || flags.prefix === true);
-    await printListing(terminal, output === 'json' ? jsonParts(rows, changeJson) : tableParts(rows, columns));
+    const toJson = (change: Row): object => changeJson(change, db.home());
+    await printListing(terminal, output === 'json' ? jsonParts(rows, toJson) : tableParts(rows, columns));
     if (flags.since !== undefined && !isLocal(flags)) await warnIfOlderThanHistory(session, flags, flags.since);
     if (seen.hasConflicts)
       terminal.err(`Other writes to this key lost a merge. To list them, run: skerry conflicts ls ${visible(key)}\n`);
+    if (seen.count > 0 && output !== 'json' && !terminal.outClosed)
+      terminal.err(`These are the revisions of ${db.home()}. Other regions number the same changes differently\n`);
     if (seen.count > 0 || flags.prefix === true || flags.since !== undefined) return exitCode.valid;
     terminal.err(`${noHistoryText(key)}\n`);
     return exitCode.refused;
@@ -125,10 +129,11 @@ function valueCell({ value, purged }: Row): string {
   return 'value' in json ? shorten(json.value ?? '', cellLengthMax) : `(${value.length} bytes, not text)`;
 }
 
-function changeJson(change: Row): object {
+function changeJson(change: Row, revisionRegion: string): object {
   const { revision, time, region, author, message, key, value, version, partition, deleted, purged, baseline } = change;
   return {
     revision,
+    revisionRegion,
     time: time.toISOString(),
     region,
     author,
@@ -182,11 +187,28 @@ Examples:
   });
 }
 
-async function beforeLastChange({ db, terminal }: Session, flags: DiffFlags, key: string): Promise<Point> {
+/** Skips writes that repeated the current value, as a rollback does. */
+async function beforeLastChange(session: Session, flags: DiffFlags, key: string): Promise<Point> {
   if (flags.prefix === true) throw new CliError('--prefix needs --since or --revision, as in --since 2h');
-  const { entries } = await db.history.list(key, { ...callOptions(flags, terminal), limit: 2 });
-  const [last, previous] = entries;
+  const { db, terminal } = session;
+  /** The first of the latest writes that all have the current value. */
+  let last: Row | undefined;
+  let before: string | null = null;
+  do {
+    const range: { limit: number; before?: string } = before === null ? { limit: 2 } : { limit: pageLimit, before };
+    const page = await db.history.list(key, { ...callOptions(flags, terminal), ...range });
+    for (const entry of page.entries) {
+      if (last !== undefined && !isSameValue(last, entry))
+        return { revision: entry.baseline ? last.revision - 1 : entry.revision };
+      last = entry;
+    }
+    before = page.next;
+  } while (before !== null);
   if (last === undefined) throw new CliError(noHistoryText(key), exitCode.refused);
   if (last.baseline) throw new CliError(`not found: history has no change of ${key}`, exitCode.refused);
-  return { revision: previous === undefined || previous.baseline ? last.revision - 1 : previous.revision };
+  return { revision: last.revision - 1 };
+}
+
+function isSameValue(a: Row, b: Row): boolean {
+  return a.value !== null && b.value !== null && a.flags === b.flags && equalBytes(a.value, b.value);
 }

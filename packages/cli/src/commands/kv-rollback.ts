@@ -20,6 +20,7 @@ import { requireHistory } from '../history/missing.ts';
 import { differenceJson, patchOf } from '../history/patch.ts';
 import { parsePoint, pointText, type Point } from '../history/point.ts';
 import { formatJson, visible } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
 import { withMessage, type CallFlags } from './call-flags.ts';
 
 interface RollbackFlags extends CallFlags {
@@ -35,6 +36,12 @@ interface RollbackFlags extends CallFlags {
 type Options = Parameters<HistoryCalls['rollback']>[1];
 type Result = Awaited<ReturnType<HistoryCalls['rollback']>>;
 
+interface Target {
+  readonly key: string;
+  readonly point: Point | undefined;
+  readonly options: Options;
+}
+
 /** A time that kv history printed comes from the leader's clock, which may be ahead of this one. */
 const clockSkewMsMax = 60_000;
 
@@ -46,7 +53,9 @@ const skipReasons: Readonly<Record<SkippedKey['reason'], string>> = {
 
 export function rollbackCommand(context: CliContext): Command {
   const command = withMessage(withWaitRegions(withDeadline(withConnection(new Command('rollback')))))
-    .description('restore an earlier value of a key, by default the previous one; exit code 2 if it changes meanwhile')
+    .description(
+      'restore an earlier value of a key, by default the last different one; exit code 2 if it changes meanwhile',
+    )
     .argument('<key>')
     .option('--to <point>', 'restore the state at a timestamp, a duration ago, or a revision', parsePoint)
     .addOption(
@@ -55,13 +64,13 @@ export function rollbackCommand(context: CliContext): Command {
     .option('--prefix', 'restore all registers with this prefix, and delete those created since; needs --to')
     .option('--all', "with --prefix '': allow rolling back every key")
     .option('--dry-run', 'print the changes without writing them')
-    .option('-y, --yes', 'with --prefix: continue without atomicity if the changes exceed one transaction')
+    .option('-y, --yes', 'do not ask before deleting the key, or before a prefix rollback that is not atomic')
     .addHelpText(
       'after',
       `
 A rollback is a conditional write. It replicates and appears in the history, so a second rollback without --to undoes the
 first. A timestamp without a zone is local time. With --prefix, it skips and lists locks, elections, leased values and keys
-that now hold another type.
+that now hold another type. On a terminal, a rollback that would delete its one key asks first.
 
 Examples:
   skerry kv rollback app/mode
@@ -90,24 +99,61 @@ Examples:
       all: flags.all === true,
       dryRun: flags.dryRun === true,
     };
-    return printRollback(session, await rollBack(session, { key, options }, flags), target);
+    const result = await (prefix ? rollBackPrefix : rollBackKey)(session, { key, point, options }, flags);
+    return printRollback(session, result, target);
   });
 }
 
-async function rollBack(
+/** Plans first, because a revision of another region, or a mistaken time, easily names a moment before the key existed. */
+async function rollBackKey(session: Session, { key, point, options }: Target, flags: RollbackFlags): Promise<Result> {
+  const { db, terminal } = session;
+  const plan = await db.history.rollback(key, { ...options, dryRun: true });
+  const [change] = plan.changes;
+  const isDryRun = flags.dryRun === true;
+  if (change === undefined) return isDryRun ? plan : { ...plan, outcome: 'applied' };
+  if (change.to === null) {
+    const problem = `this rollback deletes ${visible(key)} in all regions, because ${whyAbsent(point, db.home())}`;
+    if (isDryRun || flags.yes === true) terminal.err(`Warning: ${problem}\n`);
+    else await confirmDeletion(terminal, problem);
+  }
+  return isDryRun ? plan : db.history.rollback(key, { ...options, ifVersion: change.version });
+}
+
+function whyAbsent(point: Point | undefined, region: string): string {
+  if (point === undefined) return 'it was deleted before it got its current value';
+  if ('time' in point) return `it did not exist in ${region} at ${pointText(point)}`;
+  return `it did not exist at ${pointText(point)} of ${region}. Each region has its own revision numbers; see skerry kv history`;
+}
+
+/** A script without a terminal only gets the warning, so that it keeps working. */
+async function confirmDeletion(terminal: Terminal, problem: string): Promise<void> {
+  const reply = await terminal.ask(`Warning: ${problem}. Delete it? [y/N] `);
+  if (reply === null && !terminal.errIsTty) terminal.err(`Warning: ${problem}\n`);
+  else if (!isYes(reply))
+    throw new CliError(
+      `refused: ${reply === null ? `${problem}. Use --yes to delete it` : 'the deletion was not confirmed'}. Nothing was changed`,
+      exitCode.refused,
+    );
+}
+
+function isYes(reply: string | null): boolean {
+  return /^\s*y(es)?\s*$/i.test(reply ?? '');
+}
+
+async function rollBackPrefix(
   { db, terminal }: Session,
-  { key, options }: { readonly key: string; readonly options: Options },
+  { key, options }: Target,
   { yes }: RollbackFlags,
 ): Promise<Result> {
   try {
     return await db.history.rollback(key, options);
   } catch (error) {
-    if (!isTypedError(error) || error.code !== 'TXN_TOO_LARGE' || options.prefix !== true) throw error;
+    if (!isTypedError(error) || error.code !== 'TXN_TOO_LARGE') throw error;
   }
   const { changes } = await db.history.rollback(key, { ...options, dryRun: true });
   const problem = `rolling back ${countOf(changes.length, 'key')} exceeds the transaction limit, so it is not atomic`;
   if (yes === true) terminal.err(`Warning: ${problem}\n`);
-  else if (!/^\s*y(es)?\s*$/i.test((await terminal.ask(`Warning: ${problem}. Continue? [y/N] `)) ?? ''))
+  else if (!isYes(await terminal.ask(`Warning: ${problem}. Continue? [y/N] `)))
     throw new CliError(
       `refused: ${problem}. Use --yes to roll back in several transactions. Nothing was changed`,
       exitCode.refused,

@@ -75,7 +75,7 @@ export interface DiffResponse<V = string> {
   readonly region: string | null;
 }
 
-/** Options for `db.rollback()`. Without `revision` and `time`, a single key returns to its previous value. */
+/** Options for `db.rollback()`. Without `revision` and `time`, a single key returns to its last different value. */
 export interface RollbackOptions<F extends Form = Form> extends DiffOptions<F>, MessageOptions {
   /** Must be true if the prefix is empty, which rolls back every key. A dry run does not need it. */
   readonly all?: boolean;

@@ -16,6 +16,7 @@ import { DocumentRoutes } from './document-routes.ts';
 import { addHistoryRoutes, type RollbackLimits } from './history-routes.ts';
 import { addKeyRoutes } from './key-routes.ts';
 import { addLeaseRoutes } from './lease-routes.ts';
+import { sendLongList } from './long-list.ts';
 import { pathRest, readParameters, timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
 import { runTransaction } from './txn-route.ts';
@@ -190,7 +191,8 @@ async function resolveTicket(asking: Asking, request: FastifyRequest, reply: Fas
   const key = keyAnswerOf(answer);
   requireInTime(key);
   if (key.version !== null) reply.header('etag', `"${key.version}"`);
-  return { ...keyBody(key, asking.region), ...(answer.kind === 'txn' && txnBody(answer, asking.region)) };
+  const body = keyBody(key, asking.region);
+  return answer.kind === 'txn' ? sendLongList(reply, { ...body, ...txnBody(answer, asking.region) }, 'results') : body;
 }
 
 function keyAnswerOf(answer: Answer): KeyAnswer {

@@ -10,13 +10,16 @@ import {
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
+import { rollbackBytesMax } from '../heap.ts';
 import type { Asking } from './asking.ts';
 import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
+import { sendLongList, type WithLongList } from './long-list.ts';
 import { MultiStepRequest } from './multi-step.ts';
 import { countdown, pathRest, patienceOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
 import { preconditionOf } from './preconditions.ts';
 import { HttpError } from './problem.ts';
 import { sendWritten } from './replies.ts';
+import { RollbackMemory } from './rollback-memory.ts';
 
 export type RollbackLimits = RollbackRequest['limits'];
 
@@ -26,18 +29,21 @@ interface Target {
   readonly parameters: Parameters;
 }
 
+type RollbackBody = WithLongList<HttpRollbackResponse, 'changes'>;
+
 const listNames = ['since', 'limit', 'before', 'consistent', 'blocking', 'timeout'] as const;
 const rollbackNames = ['revision', 'time', 'dryRun', 'message', 'blocking', 'timeout'] as const;
 
 export function addHistoryRoutes(app: FastifyInstance, asking: Asking, limitsOf: () => RollbackLimits): void {
   app.get('/v1/history/*', ({ url }, reply) => listChanges(asking, reply, pathRest(url, '/v1/history/')));
   app.get('/v1/history', (_request, reply) => listChanges(asking, reply, null));
-  app.post('/v1/rollback/*', (_request, reply) =>
-    rollBack(asking, reply, { ...keyTarget(asking, reply), limits: limitsOf() }),
-  );
-  app.post('/v1/rollback', (_request, reply) =>
-    rollBack(asking, reply, { ...prefixTarget(asking, reply), limits: limitsOf() }),
-  );
+  const memory = new RollbackMemory(rollbackBytesMax());
+  const serveRollback = async (reply: FastifyReply, target: Target): Promise<FastifyReply> => {
+    const body = await rollBack(asking, reply, { ...target, limits: limitsOf(), reserve: memory.reserverFor(reply) });
+    return sendLongList(reply, body, 'changes');
+  };
+  app.post('/v1/rollback/*', (_request, reply) => serveRollback(reply, keyTarget(asking, reply)));
+  app.post('/v1/rollback', (_request, reply) => serveRollback(reply, prefixTarget(asking, reply)));
   app.post('/v1/purge/*', (request, reply) => purge(asking, request, reply));
 }
 
@@ -131,8 +137,8 @@ function prefixTarget(asking: Asking, reply: FastifyReply): Target {
 async function rollBack(
   asking: Asking,
   reply: FastifyReply,
-  { scope, parameters, limits }: Target & { readonly limits: RollbackLimits },
-): Promise<HttpRollbackResponse> {
+  { scope, parameters, limits, reserve }: Target & Pick<RollbackRequest, 'limits' | 'reserve'>,
+): Promise<RollbackBody> {
   requireNoBody(reply.request);
   const { revision, time, dryRun = false, atomic = true, message } = parameters;
   const leftMs = countdown(timeoutMsOf(parameters));
@@ -143,7 +149,7 @@ async function rollBack(
       const confirmed = expectAnswer(await asking.read(reply, { kind: 'replicated' }, leftMs()), 'replicated');
       requireInTime({ ...confirmed, outcome: 'applied' });
     }
-    return rollbackBody(repeatedRollback(earlier), asking.region);
+    return rollbackBody(repeatedRollback(earlier, scope.key), asking.region);
   }
   // Undoing a key twice would redo it, so its one transaction carries the idempotency key. A prefix has a fixed goal, and can resume.
   const idempotency = scope.prefix ? undefined : steps?.idempotency;
@@ -161,45 +167,59 @@ async function rollBack(
       dryRun,
       atomic,
       limits,
+      reserve,
       ...(revision !== undefined && { revision }),
       ...(time !== undefined && { timeMs: time }),
       ...(message !== undefined && { message }),
     },
   );
   if (answer.kind === 'error') throw problemOf(answer);
+  if (!scope.prefix && answer.outcome === 'refused') {
+    const first = (await steps?.fail({ code: 'PRECONDITION_FAILED', detail: refusalDetail(answer) })) ?? null;
+    if (first !== null) return rollbackBody(repeatedRollback(first, scope.key), asking.region);
+  }
   const body = rollbackBody(answer, asking.region);
   if (scope.prefix || answer.applied === 0) await steps?.complete();
   return body;
 }
 
 /** The changes of the earlier attempt are in the history, and this one makes none. */
-function repeatedRollback(earlier: Answer): RollbackResult {
-  const outcome = earlier.kind === 'txn' && !earlier.succeeded ? 'refused' : 'applied';
-  return { kind: 'rollback', outcome, atomic: true, applied: 0, changes: [], skipped: [], timeout: false };
+function repeatedRollback(earlier: Answer, key: string): RollbackResult {
+  const result = { kind: 'rollback', atomic: true, applied: 0, changes: [], skipped: [], timeout: false } as const;
+  const isRefused = earlier.kind === 'txn' && !earlier.succeeded;
+  return isRefused ? { ...result, outcome: 'refused', refusedKey: key } : { ...result, outcome: 'applied' };
 }
 
-function rollbackBody(answer: RollbackResult, region: string): HttpRollbackResponse {
-  const { outcome, atomic, applied, changes, skipped, refusedKey } = answer;
+function refusalDetail({ refusedKey, applied, changes }: RollbackResult): string {
   const refused = refusedKey === undefined ? 'a key' : JSON.stringify(refusedKey);
-  const progress = `${applied} of ${changes.length} keys were rolled back`;
+  const progress = applied === 0 ? 'nothing was changed' : `${applied} of ${changes.length} keys were rolled back`;
+  return `${refused} no longer has the expected version; ${progress}`;
+}
+
+function rollbackBody(answer: RollbackResult, region: string): RollbackBody {
+  const { outcome, atomic, applied, changes, skipped } = answer;
   if (outcome === 'refused')
-    throw new HttpError('PRECONDITION_FAILED', `${refused} no longer has the expected version; ${progress}`, {
-      definite: applied === 0,
-    });
-  if (outcome === 'notApplied' && applied > 0)
-    throw new HttpError('TIMEOUT', `${progress}; repeat the request for the rest`, { definite: false });
+    throw new HttpError('PRECONDITION_FAILED', refusalDetail(answer), { definite: applied === 0 });
+  if (outcome === 'notApplied' && applied > 0) {
+    const detail = `${applied} of ${changes.length} keys were rolled back; repeat the request for the rest`;
+    throw new HttpError('TIMEOUT', detail, { definite: false });
+  }
   requireInTime(answer);
   return {
     outcome: outcome === 'planned' ? outcome : 'applied',
     atomic,
     applied,
-    changes: changes.map(({ key, from, to, version }) => {
-      const { texts, ...encoding } = textsOf([from ?? new Uint8Array(), to ?? new Uint8Array()]);
-      return { key, from: from && (texts[0] ?? ''), to: to && (texts[1] ?? ''), ...encoding, version };
-    }),
+    changes: changeBodies(changes),
     skipped,
     region,
   };
+}
+
+function* changeBodies(changes: RollbackResult['changes']): RollbackBody['changes'] {
+  for (const { key, from, to, version } of changes) {
+    const { texts, ...encoding } = textsOf([from ?? new Uint8Array(), to ?? new Uint8Array()]);
+    yield { key, from: from && (texts[0] ?? ''), to: to && (texts[1] ?? ''), ...encoding, version };
+  }
 }
 
 async function purge(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {

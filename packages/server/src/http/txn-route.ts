@@ -1,4 +1,4 @@
-import { httpTxnBodySchema, type HttpCondition, type HttpTxnOperation, type HttpTxnResponse } from '@skerry/protocol';
+import { httpTxnBodySchema, type HttpCondition, type HttpTxnOperation } from '@skerry/protocol';
 import type { Compare, TxnOperation } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
@@ -6,10 +6,11 @@ import type { Asking } from './asking.ts';
 import { expectAnswer, requireInTime, txnBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';
 import { leaseFor } from './lease-routes.ts';
+import { sendLongList } from './long-list.ts';
 import { timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
 
-export async function runTransaction(asking: Asking, reply: FastifyReply): Promise<HttpTxnResponse> {
+export async function runTransaction(asking: Asking, reply: FastifyReply): Promise<FastifyReply> {
   const { request } = reply;
   const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout']));
   rejectPreconditions(request);
@@ -28,7 +29,7 @@ export async function runTransaction(asking: Asking, reply: FastifyReply): Promi
   const idempotency = asking.idempotency(reply, key);
   const answer = expectAnswer(await asking.write(reply, operation, { key, timeoutMs, idempotency }), 'txn');
   requireInTime(answer);
-  return txnBody(answer, asking.region);
+  return sendLongList(reply, txnBody(answer, asking.region), 'results');
 }
 
 function compareOf(condition: HttpCondition): Compare {
