@@ -34,7 +34,7 @@ type Fields = Readonly<Record<string, unknown>>;
 const foreignStart =
   /^\s*(?:\[|\{[ \t]*[\r\n]|\{(?:"(?:[^"\\]|\\.)*"|[^"{}])*?"(?:header|kvs|[fF]lags|create_revision|mod_revision|version|lease|Key)"\s*:)/;
 /** In JSON, only a new top-level value can follow a closing bracket and a newline without a comma. */
-const documentBoundary = /(?<=[\]}][ \t\r]{0,16}[\r\n])(?=\s{0,16}[[{])/;
+const documentBoundary = /(?<=[\]}][ \t\r]{0,16}(?:\n|\r(?!\n)))(?=\s{0,16}[[{])/;
 
 /** The fields that an entry may have if none of them shows its origin. */
 const commonField = /^(?:[kK]ey|[vV]alue|version|lease|Session|(?:Create|Modify|Lock)Index)$/;
@@ -57,7 +57,6 @@ export function parseForeignExport(text: string, given?: EntryEncoding): Foreign
   let isPartial = false;
   let line = 1;
   for (const part of text.split(documentBoundary)) {
-    if (part.trim() === '') continue;
     const document = parseDocument(part, line);
     line += part.split('\n').length - 1;
     const isRange = isObject(document) && ('header' in document || 'kvs' in document);
