@@ -117,6 +117,8 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   frontEndSet: lockRegionsFeature,
   // `isFinalizedStorage` rules out every downgrade of a directory with these.
   finalize: null,
+  compared: null,
+  aheadShared: null,
   voterRecord: null,
 };
 

@@ -1,10 +1,11 @@
 import type { RegionId } from '@skerry/base';
 import { isTombstone, valueDigest, type Digest } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
+import type { OriginPosition } from '../state/regions/region-log.ts';
 import { userRange } from '../state/stored.ts';
 import { bucketOf } from '../state/values/digests.ts';
 import { bytesToDecode, decodeKeyRecord } from '../state/values/key-record.ts';
-import type { LinkMessage } from './link-message.ts';
+import type { LinkMessage, PageFields } from './link-message.ts';
 import type { Flow } from '../turn/pace.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 import { encodeExchanged } from '../state/values/attributes.ts';
@@ -70,7 +71,7 @@ export class ExchangeAnswers {
       }
       case 'keysAsk': {
         const page = readKeys(this.#partition, message.after, new Set(message.buckets));
-        this.#send(from, { kind: 'keys', exchange, positions: state.regions.list(), after: message.after, ...page });
+        this.#send(from, { kind: 'keys', exchange, after: message.after, ...page, ...this.#pagePositions() });
         return;
       }
       case 'valuesAsk':
@@ -99,9 +100,17 @@ export class ExchangeAnswers {
       if (bytes > pace.answerBytes) break;
     }
     told.flow.sent(++told.count, bytes, monoMs);
-    const { clusterVersion } = state.header;
-    const page = { kind: 'values', exchange: message.exchange, positions: state.regions.list(), values } as const;
-    this.#send(from, isFinalized(clusterVersion) ? { ...page, fields: { release: clusterVersion.release } } : page);
+    this.#send(from, { kind: 'values', exchange: message.exchange, values, ...this.#pagePositions() });
+  }
+
+  /** The positions at which a page was read. */
+  #pagePositions(): { readonly positions: readonly OriginPosition[]; readonly fields?: PageFields } {
+    const { header, regions } = this.#partition.state;
+    const positions = regions.list();
+    if (!isFinalized(header.clusterVersion)) return { positions };
+    const { release } = header.clusterVersion;
+    const ahead = regions.beyondPositions();
+    return { positions, fields: ahead.size === 0 ? { release } : { release, ahead } };
   }
 }
 

@@ -1,5 +1,14 @@
 import { compareText, type RegionId, type ReplicaId } from '@skerry/base';
-import { stampZero, valueDigest, type Digest } from '@skerry/crdt';
+import {
+  compareStamps,
+  isTombstone,
+  stampMax,
+  stampZero,
+  valueDigest,
+  valueStamp,
+  type Digest,
+  type Value,
+} from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { bucketOf } from '../state/values/digests.ts';
 import { commandBytes } from '../state/command.ts';
@@ -7,7 +16,9 @@ import { takenPositions, type OriginPosition } from '../state/regions/region-log
 import type { LinkMessage } from './link-message.ts';
 import { isSwitchDue } from './merge-rule.ts';
 import { goesByNames } from '../state/features.ts';
-import type { Positions } from '../state/regions/region-record.ts';
+import { covers, type Positions } from '../state/regions/region-record.ts';
+import { decodeExchanged } from '../state/values/attributes.ts';
+import { laterPositions } from '../state/values/tombstones.ts';
 import type { LogReceiver } from './log-receiver.ts';
 
 /** Values in one command, which may all have to be decoded: some ten milliseconds of work. */
@@ -22,12 +33,24 @@ const giveUpMs = 20_000;
 type Digests = Extract<LinkMessage, { kind: 'digests' }>;
 type Given = Extract<LinkMessage, { kind: 'values' }>['values'];
 
+/** See `Comparisons`. */
+export interface Comparison {
+  /** The Raft index of the request. */
+  readonly index: number;
+  /** The other region must have reached these. */
+  readonly positions: Positions;
+}
+
 interface Running {
   /** Names the questions, so that late answers to earlier ones are known for what they are. */
   number: number;
   readonly with: RegionId;
   /** False: the values are merged, as each side has applied every delete that the other one has forgotten. */
   readonly isJoin: boolean;
+  /** null: the exchange is to replace log entries, or to repair a mismatch of digests. */
+  readonly comparison: Comparison | null;
+  /** A comparison merges a page only after this region has applied the logs this far. */
+  pagePositions: Positions;
   digests: Digests | null;
   /** Those that differ; null: not compared yet. */
   buckets: readonly number[] | null;
@@ -63,6 +86,9 @@ interface ExchangeParts {
  *
  * A join also looks at the keys that the other side lacks, and holds back the entries that it has applied: r2's x might come after its page,
  * on which r1 has deleted and forgotten it.
+ *
+ * A comparison is a join that only looks for values which the other region has discarded. The logs keep flowing, each page waits for
+ * the entries that it reflects, and nothing is adopted. It therefore reveals no write early, and no part of a transaction.
  */
 export class Exchange {
   readonly #partition: PartitionCore;
@@ -86,17 +112,34 @@ export class Exchange {
 
   /** Nothing happens if one is under way, or what the last one merged may not have been applied yet. */
   begin(region: RegionId): void {
-    const { turn, state } = this.#partition;
+    const { turn } = this.#partition;
     const { monoMs } = turn.now;
     const { linkRetryMs } = turn.options.timing;
-    const before = this.#running;
+    // A comparison may be waiting for the entries that this exchange replaces.
+    const before = this.#running?.comparison === null ? this.#running : null;
     // Who has not answered may not be able to.
     const givesWay = before?.digests === null && region !== before.with && monoMs - before.sinceMs > 5 * linkRetryMs;
     if (before !== null ? !givesWay : monoMs - this.#finishedMs < linkRetryMs) return;
+    this.#start(region, null);
+  }
+
+  /** Returns false if the comparison cannot begin now. */
+  compare(region: RegionId, comparison: Comparison): boolean {
+    if (this.#running !== null || !goesByNames(this.#partition.state.header)) return false;
+    this.#start(region, comparison);
+    return true;
+  }
+
+  #start(region: RegionId, comparison: Comparison | null): void {
+    const { turn, state } = this.#partition;
+    const { monoMs } = turn.now;
+    const { linkRetryMs } = turn.options.timing;
     this.#running = {
       number: this.#nextNumber(),
       with: region,
       isJoin: goesByNames(state.header),
+      comparison,
+      pagePositions: new Map(),
       digests: null,
       buckets: null,
       purgesAfter: null,
@@ -182,18 +225,26 @@ export class Exchange {
     if (running.digests !== null) return;
     // The sums are a view of a frame.
     running.digests = { ...message, sums: message.sums.slice() };
-    if (running.isJoin) this.#logReceiver.holdBack(positionMap(message.positions));
+    const { comparison } = running;
+    const positions = positionMap(message.positions);
+    if (comparison === null) {
+      if (running.isJoin) this.#logReceiver.holdBack(positions);
+    } else if (!covers(positions, comparison.positions)) return this.clear();
     this.#moved(running);
     this.#compare(running, running.digests);
   }
 
-  #compare(running: Running, { sums }: Digests): void {
+  #compare(running: Running, digests: Digests): void {
+    const { sums, collected } = digests;
     const { state, currentTerm } = this.#partition;
+    // Regions that have never collected a tombstone have discarded the same writes.
+    if (running.comparison !== null && compareStamps(stampMax(collected, state.header.collected), stampZero) === 0)
+      return this.#finish(running, digests);
     if (running.isJoin && (!this.#logReceiver.isAtRest || state.header.term !== currentTerm)) return;
     running.buckets = state.values.digests.differing(sums);
     if (running.buckets === null) return this.clear();
     // The purges come after the digests, so they include those of every log entry that the exchange skips.
-    running.purgesAfter = '';
+    if (running.comparison === null) running.purgesAfter = '';
     this.#goOn(running);
   }
 
@@ -207,13 +258,16 @@ export class Exchange {
     this.#drain(running);
   }
 
-  #onKeys(running: Running, { after, keys, next, positions }: Extract<LinkMessage, { kind: 'keys' }>): void {
+  #onKeys(running: Running, page: Extract<LinkMessage, { kind: 'keys' }>): void {
+    const { after, keys, next } = page;
     const { buckets } = running;
     if (buckets === null || running.wanted.length > 0 || running.queued.length > 0 || after !== running.after) return;
     // A page that ends before it begins would never end.
     if (next !== null && compareText(next, after) <= 0) return;
     running.next = next;
-    running.wanted = keys.filter(({ key, digest }) => this.#differs(key, digest)).map(({ key }) => key);
+    running.wanted = keys
+      .filter(({ key, digest }) => this.#isExamined(running, key) && this.#differs(key, digest))
+      .map(({ key }) => key);
     if (running.isJoin) {
       const theirs = new Set(keys.map(({ key }) => key));
       const own = ownKeys(this.#partition, { after, until: next, buckets: new Set(buckets) });
@@ -225,15 +279,16 @@ export class Exchange {
       }
       this.#queue(
         running,
-        lacking.map((key) => ({ key, value: null })),
-        positionMap(positions),
+        lacking.filter((key) => this.#isExamined(running, key)).map((key) => ({ key, value: null })),
+        page,
       );
     }
     this.#moved(running);
     this.#drain(running);
   }
 
-  #onValues(running: Running, { values, positions, fields }: Extract<LinkMessage, { kind: 'values' }>): void {
+  #onValues(running: Running, page: Extract<LinkMessage, { kind: 'values' }>): void {
+    const { values, positions, fields } = page;
     // This partition could not store their attributes. It asks again, and has usually been finalized by then.
     if ((fields?.release ?? 0) > this.#partition.state.header.clusterVersion.release) return;
     if (values.length === 0 || values.some(({ key }, index) => key !== running.wanted[index])) return;
@@ -244,13 +299,21 @@ export class Exchange {
     running.wanted = running.wanted.slice(values.length);
     running.merged += values.filter(({ value }) => value !== null).length;
     // Not those of the digests: a tombstone among the values may be of an entry that comes after them.
-    this.#queue(running, values, positionMap(positions));
+    const isWanted = ({ value }: Given[number]): boolean =>
+      running.comparison === null || value === null || !this.#isRecentRegister(running, decodeExchanged(value).value);
+    this.#queue(running, values.filter(isWanted), page);
     this.#moved(running);
     this.#drain(running);
   }
 
   /** Makes commands of the values, each of which takes little time. */
-  #queue(running: Running, given: Given, positions: Positions): void {
+  #queue(
+    running: Running,
+    given: Given,
+    page: Pick<Extract<LinkMessage, { kind: 'keys' }>, 'positions' | 'fields'>,
+  ): void {
+    running.pagePositions = positionMap(page.positions);
+    const positions = laterPositions(running.pagePositions, page.fields?.ahead ?? new Map());
     const { records } = this.#partition.state.values;
     let part: Given[number][] = [];
     let bytes = 0;
@@ -268,6 +331,13 @@ export class Exchange {
   }
 
   #drain(running: Running): void {
+    const { state, turn } = this.#partition;
+    if (
+      running.comparison !== null &&
+      running.queued.length > 0 &&
+      !covers(state.regions.positions(), running.pagePositions)
+    )
+      return turn.now.monoMs - running.progressMs > giveUpMs ? this.clear() : undefined;
     while (running.queued.length > 0) {
       const command = running.queued[0] as Uint8Array;
       if (!this.#partition.proposals.add(command, null, { decodes: command.length })) return;
@@ -283,7 +353,13 @@ export class Exchange {
       running.after = running.next;
       return this.#ask();
     }
-    if (running.digests !== null) this.#adopt(running, running.digests);
+    if (running.digests !== null) this.#finish(running, running.digests);
+  }
+
+  #finish(running: Running, digests: Digests): void {
+    if (running.comparison === null) return this.#adopt(running, digests);
+    this.clear();
+    this.#partition.proposals.proposeOwn({ kind: 'compared', region: running.with, index: running.comparison.index });
   }
 
   #adopt(running: Running, digests: Digests): void {
@@ -312,6 +388,19 @@ export class Exchange {
     running.patienceMs = Math.max(options.timing.linkRetryMs, 4 * (now.monoMs - running.askedMs));
   }
 
+  /** A comparison examines only the keys whose value here may have lost to a collected tombstone elsewhere. */
+  #isExamined(running: Running, key: string): boolean {
+    if (running.comparison === null) return true;
+    const own = this.#partition.state.read(key)?.value;
+    return own !== undefined && !isTombstone(own) && !this.#isRecentRegister(running, own);
+  }
+
+  /** Such a register wins or loses alike in all regions. Merging an earlier state of it would record a conflict that never happened. */
+  #isRecentRegister({ digests }: Running, value: Value): boolean {
+    const collected = stampMax(this.#partition.state.header.collected, digests?.collected ?? stampZero);
+    return value.parts.every(({ type }) => type === 'register') && compareStamps(valueStamp(value), collected) > 0;
+  }
+
   #differs(key: string, digest: Digest): boolean {
     // A tombstone: the value that it deleted may still be on its way here, and be newer than the local one.
     if (digest.high === 0 && digest.low === 0) return true;
@@ -332,8 +421,7 @@ function commandOf({ with: region, isJoin, digests }: Running, values: Given, po
 }
 
 function isAtLeast(positions: readonly OriginPosition[], others: readonly OriginPosition[]): boolean {
-  const map = positionMap(positions);
-  return others.every(({ origin, applied }) => (map.get(origin) ?? 0) >= applied);
+  return covers(positionMap(positions), positionMap(others));
 }
 
 function positionMap(positions: readonly OriginPosition[]): Map<ReplicaId, number> {

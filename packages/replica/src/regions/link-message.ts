@@ -32,7 +32,7 @@ import {
   type Field,
 } from '../state/record.ts';
 import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
-import { nodesLayout, outLayout } from '../state/regions/region-record.ts';
+import { nodesLayout, outLayout, positionsLayout, type Positions } from '../state/regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { takenAwayLayout, type TakenAway } from '../state/values/taken-away.ts';
 import { featuresLog } from '../state/legacy/features-log.ts';
@@ -142,6 +142,8 @@ export type LinkMessage =
       readonly keys: readonly { readonly key: string; readonly digest: Digest }[];
       /** Pass as `after` for the next; null: that was all. */
       readonly next: string | null;
+      /** Only a finalized partition sends these. */
+      readonly fields?: PageFields;
     }
   | { readonly kind: 'valuesAsk'; readonly exchange: number; readonly keys: readonly string[] }
   /** The values of the first keys asked for, as many as fit; null: no such key. At these positions, which may be later ones. */
@@ -151,12 +153,14 @@ export type LinkMessage =
       readonly positions: readonly OriginPosition[];
       readonly values: readonly { readonly key: string; readonly value: Uint8Array | null }[];
       /** Only a finalized partition sends these, so 0.3 rejects its values. */
-      readonly fields?: ValuesFields;
+      readonly fields?: PageFields;
     };
 
-interface ValuesFields {
+export interface PageFields {
   /** The sender's cluster version. */
   readonly release?: number;
+  /** The page may reflect these positions, although the sender has not reached them. */
+  readonly ahead?: Positions;
 }
 
 const digest: Field<Digest> = {
@@ -196,6 +200,7 @@ function trailing<T>(fields: Field<T>): Field<T | undefined> {
   };
 }
 
+const pageFields = trailing(tagged<PageFields>({ release: [1, count], ahead: [2, positionsLayout] }));
 const reservedStamp = reserved(stamp, stampZero);
 
 /** Codes 4, 11, 12 and 13 were the re-seeding messages of 0.1. Do not reuse them. */
@@ -240,6 +245,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
       after: text,
       keys: list(record<{ readonly key: string; readonly digest: Digest }>({ key: text, digest })),
       next,
+      fields: pageFields,
     },
   ],
   valuesAsk: [9, { exchange, keys: list(text) }],
@@ -251,7 +257,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
       values: list(
         record<{ readonly key: string; readonly value: Uint8Array | null }>({ key: text, value: optional(bytes) }),
       ),
-      fields: trailing(tagged<ValuesFields>({ release: [1, count] })),
+      fields: pageFields,
     },
   ],
   back: [14, { evictedAt: stamp }],

@@ -8,6 +8,7 @@ import { encodeEntryList } from '../state/regions/region-entry.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord, RegionReport } from '../state/regions/region-record.ts';
 import { Announcements, type AnnouncementMessage } from './announcements.ts';
+import { Comparisons } from './comparisons.ts';
 import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
 import { Exchange } from './exchange.ts';
@@ -46,6 +47,7 @@ export class RegionLinks {
   readonly outbound: Outbound;
   readonly #partition: PartitionCore;
   readonly #answers: ExchangeAnswers;
+  readonly #comparisons: Comparisons;
   readonly #logSender: LogSender;
   readonly #returns: Returns;
   readonly #lostLogs: LostLogs;
@@ -73,6 +75,7 @@ export class RegionLinks {
       logReceiver: this.logReceiver,
       onAdopted: () => this.#differing.clear(),
     });
+    this.#comparisons = new Comparisons(partition, this.exchange);
     this.#answers = new ExchangeAnswers(partition, send);
     this.#logSender = new LogSender(partition, send);
     this.announcements = new Announcements(partition, send);
@@ -95,6 +98,7 @@ export class RegionLinks {
   resigned(): void {
     this.logReceiver.clear();
     this.exchange.clear();
+    this.#comparisons.clear();
     this.#answers.clear();
     this.#logSender.clear();
     this.#reports.clear();
@@ -389,12 +393,12 @@ export class RegionLinks {
     const { root } = state.values.digests;
     // What passed an entry that is kept back stands in the state, and not in its position.
     const isWhole = state.regions.arrivals.isEmpty;
-    if (
-      !isLevel ||
-      !isWhole ||
-      state.header.reseeding !== null ||
-      (root.high === digest.high && root.low === digest.low)
-    ) {
+    const isComparable = isLevel && isWhole && state.header.reseeding === null;
+    const isEqual = root.high === digest.high && root.low === digest.low;
+    if (isComparable && isEqual) this.#comparisons.heardEqual(from);
+    else if (!isComparable && state.header.uncompared !== undefined)
+      this.#comparisons.heard(from, takenPositions(positions));
+    if (!isComparable || isEqual) {
       this.#differing.delete(from);
       return;
     }

@@ -306,6 +306,8 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   historyRestored: [{ kind: 'historyRestored', origin: replicaId(21) }],
   finalize: [{ kind: 'finalize', version: { release: 4, isOrdered: true } }],
   voterRecord: [{ kind: 'voterRecord', record: { ...noVoterRecord, origin: replicaId(21), promised: 3 } }],
+  compared: [{ kind: 'compared', region: r2, index: 7 }],
+  aheadShared: [{ kind: 'aheadShared', index: 7 }],
 };
 
 const results: readonly CommandResult[] = [

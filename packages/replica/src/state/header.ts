@@ -33,7 +33,7 @@ import {
   type Reseeding,
 } from './legacy/records.ts';
 import type { OriginState } from './regions/region-log.ts';
-import { positionsLayout, regionLayout, type RegionRecord } from './regions/region-record.ts';
+import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
 import { TakenAway, takenAwayLayout } from './values/taken-away.ts';
 import { revisionsFeature } from './features.ts';
 import { historyFactsLayout, laterFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
@@ -103,6 +103,18 @@ export interface StateHeader {
   clusterVersion: ClusterVersion;
   /** Only in partition 0 of a finalized cluster. */
   voters?: VoterRecord | undefined;
+  /** Only in a finalized partition, as is the next field. */
+  ahead?: MergedAhead | undefined;
+  /** The regions that this state must be compared with, each with the Raft index of the request (`regions/uncompared.ts`). */
+  uncompared?: ReadonlyMap<RegionId, number> | undefined;
+}
+
+/** Anti-entropy has merged values that the state's own log positions may not cover yet (I13). */
+interface MergedAhead {
+  /** The positions of the states that the values came from. */
+  readonly positions: Positions;
+  /** The Raft index of the last such merge. */
+  readonly index: number;
 }
 
 /**
@@ -172,11 +184,13 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
   };
 }
 
-type TaggedFields = Pick<StateHeader, 'clusterVersion' | 'voters'>;
+type TaggedFields = Pick<StateHeader, 'clusterVersion' | 'voters' | 'ahead' | 'uncompared'>;
 
 const taggedFields = tagged<TaggedFields>({
   clusterVersion: [1, clusterVersionLayout],
   voters: [2, voterRecordLayout],
+  ahead: [8, record<MergedAhead>({ positions: positionsLayout, index: count })],
+  uncompared: [9, map(region, count)],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

@@ -1,8 +1,10 @@
+import type { RegionId } from '@skerry/base';
 import type { Changes } from '../machine.ts';
-import { bool, bytes, context, list, optional, record, region, stamp, text, valuesLayout } from '../record.ts';
+import { bool, bytes, context, count, list, optional, record, region, stamp, text, valuesLayout } from '../record.ts';
 import type { AdoptedState, JoinedValues, MergedValues } from '../regions/region-changes.ts';
 import { positionListLayout } from '../regions/region-log.ts';
 import { outLayout, positionsLayout } from '../regions/region-record.ts';
+import { endComparison } from '../regions/uncompared.ts';
 import { takenAwayLayout } from '../values/taken-away.ts';
 import { join, merge } from '../values/exchanged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
@@ -11,7 +13,9 @@ import { finishReseeding } from '../legacy/reseeding.ts';
 export type ExchangeCommand =
   | ({ readonly kind: 'joinValues' } & JoinedValues)
   | ({ readonly kind: 'mergeValues' } & MergedValues)
-  | ({ readonly kind: 'adopt' } & AdoptedState);
+  | ({ readonly kind: 'adopt' } & AdoptedState)
+  | { readonly kind: 'compared'; readonly region: RegionId; readonly index: number }
+  | { readonly kind: 'aheadShared'; readonly index: number };
 
 const valuesOrNone = list(record<JoinedValues['values'][number]>({ key: text, value: optional(bytes) }));
 
@@ -50,6 +54,19 @@ export const exchange: Changes<ExchangeCommand> = {
     apply(machine, adopted) {
       if (adopted.replaces) finishReseeding(machine, adopted);
       else machine.regions.adopt(adopted);
+    },
+  },
+  // Only a finalized partition has the header fields that these two commands clear.
+  compared: {
+    code: 62,
+    fields: { region, index: count },
+    apply: ({ header }, compared) => endComparison(header, compared.region, compared.index),
+  },
+  aheadShared: {
+    code: 63,
+    fields: { index: count },
+    apply({ header }, { index }) {
+      if (header.ahead?.index === index) header.ahead = undefined;
     },
   },
 };

@@ -6,6 +6,11 @@ import { bool, count, list, map, node, optional, record, region, replica, stamp,
 /** A position in each origin's log. */
 export type Positions = ReadonlyMap<ReplicaId, number>;
 
+/** True if `positions` are nowhere below `others`. */
+export function covers(positions: Positions, others: Positions): boolean {
+  return Array.from(others).every(([origin, sequence]) => (positions.get(origin) ?? 0) >= sequence);
+}
+
 /** What a region last said of itself, once this region has applied all that it had written by then. */
 export interface RegionReport {
   /** Its own log, and how long it was. */

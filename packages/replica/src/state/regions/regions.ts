@@ -2,6 +2,8 @@ import { type RegionId, type ReplicaId } from '@skerry/base';
 import { CausalContext, compareStamps, stampAfter, stampMax, stampZero, type Dot, type Stamp } from '@skerry/crdt';
 import { Arrivals } from './arrivals.ts';
 import { isGone, wholeLogs } from './ended-logs.ts';
+import { requestComparisons } from './uncompared.ts';
+import { isFinalized } from '../cluster-version.ts';
 import { abroadFeature, goesByNames, namesFeature, noteFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import type { MachineParts } from '../machine-parts.ts';
@@ -72,6 +74,26 @@ export class Regions {
   taken(origin: ReplicaId): number {
     const state = this.#header.origins.get(origin);
     return state === undefined ? 0 : Math.max(state.applied, state.offered);
+  }
+
+  /** Those of `positions` that this region has not reached. */
+  unreached(positions: Positions): Map<ReplicaId, number> {
+    return new Map([...positions].filter(([origin, sequence]) => this.taken(origin) < sequence));
+  }
+
+  /** How far some values are ahead of {@link positions}: they came by anti-entropy, or passed an entry that is held back. */
+  beyondPositions(): Positions {
+    const received = Array.from(this.#header.origins, ([origin, { applied }]) => [origin, applied] as const);
+    const all = laterPositions(new Map(received), this.#header.ahead?.positions ?? new Map());
+    return new Map([...all].filter(([origin, sequence]) => this.applied(origin) < sequence));
+  }
+
+  /** A value was merged from a state that had these positions. */
+  mergedFrom(positions: Positions): void {
+    const header = this.#header;
+    if (!isFinalized(header.clusterVersion) || this.unreached(positions).size === 0) return;
+    const all = laterPositions(header.ahead?.positions ?? new Map(), positions);
+    header.ahead = { positions: this.unreached(all), index: header.applied };
   }
 
   /** Regions whose reports count: what they lack is kept. */
@@ -174,6 +196,8 @@ export class Regions {
   }
 
   retain({ reports, cuts }: Reports): void {
+    const { ahead } = this.#header;
+    if (ahead !== undefined && this.unreached(ahead.positions).size === 0) this.#header.ahead = undefined;
     for (const { region, report } of reports) {
       const known = this.#header.regions.get(region);
       if (known === undefined || known.outSince !== null || this.#wasOffered(report.origin)) continue;
@@ -208,6 +232,8 @@ export class Regions {
     header.context.merge(context);
     header.takenAway.merge(takenAway);
     for (const { origin, applied } of origins) this.arrivals.drop(origin, applied);
+    // The skipped entries may include a delete whose tombstone the other region has collected.
+    requestComparisons(header);
   }
 
   /** Deletes up to these stamps are forgotten where a state came from. */

@@ -15,6 +15,7 @@ import type { KeyRecord } from './key-record.ts';
 import type { Machine } from '../machine.ts';
 import type { JoinedValues, MergedValues } from '../regions/region-changes.ts';
 import type { Positions } from '../regions/region-record.ts';
+import { predates, requestComparisons } from '../regions/uncompared.ts';
 import { sameParts, sameRegister } from './same.ts';
 import { laterPositions } from './tombstones.ts';
 import { decodeExchanged, keptAttributes, type AttributedValue } from './attributes.ts';
@@ -85,17 +86,20 @@ interface Taken {
 }
 
 function take(
-  { header, values }: State,
+  { header, values, regions }: State,
   { key, current, theirs, joined: { state, discarded } }: Taken,
   { region, positions }: { readonly region: RegionId; readonly positions: Positions },
 ): void {
   if (state === null) {
+    if (current === null) return;
+    regions.mergedFrom(positions);
     // The stamp of its delete is forgotten: the lowest that it can have had.
-    if (current !== null) values.remove(key, current, stampAfter(valueStamp(current.value), 0, replicaId(0)));
-    return;
+    return values.remove(key, current, stampAfter(valueStamp(current.value), 0, replicaId(0)));
   }
   values.losers.record(discarded, { key, value: state, region, own: false });
   if (current !== null && sameParts(current.value, state)) return;
+  regions.mergedFrom(positions);
+  if (predates(state, header.collected)) requestComparisons(header);
   const stays = current !== null && sameRegister(current.value, state);
   const lease = stays ? current.lease : values.keptSession(current, state);
   const lockIndex = stays ? current.lockIndex : undefined;

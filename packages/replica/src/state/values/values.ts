@@ -54,6 +54,7 @@ import type { ReceiptRecord } from '../promotion/receipts.ts';
 import { OwnLog, type Place } from '../regions/own-log.ts';
 import type { RegionEntry } from '../regions/region-entry.ts';
 import { RegionLog } from '../regions/region-log.ts';
+import { requestComparisons } from '../regions/uncompared.ts';
 import { Tombstones } from './tombstones.ts';
 
 export type WriteResult =
@@ -360,6 +361,7 @@ export class Values {
       } else {
         const isLeased = leasedDots?.has(op.dot.sequence) === true;
         const { value } = this.#apply(key, left, { current, at, region, isLeased });
+        if (compareStamps(op.stamp, header.collected) <= 0 && !isTombstone(value)) requestComparisons(header);
         if (region !== this.#parts.region) this.react(key, value);
       }
     }

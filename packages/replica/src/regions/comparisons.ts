@@ -1,0 +1,60 @@
+import type { RegionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { covers, type Positions } from '../state/regions/region-record.ts';
+import type { Comparison, Exchange } from './exchange.ts';
+
+/**
+ * The leader's comparisons with the regions in `header.uncompared`. Equal digests settle one, but digests can be compared only at equal
+ * positions, which regions under load never have. The leader then compares the keys.
+ */
+export class Comparisons {
+  readonly #partition: PartitionCore;
+  readonly #exchange: Exchange;
+  readonly #planned: Map<RegionId, Comparison & { readonly sinceMs: number }> = new Map();
+  /** For each region, the value of `header.ahead.index` when its digest was last equal. */
+  readonly #equalAt: Map<RegionId, number> = new Map();
+
+  constructor(partition: PartitionCore, exchange: Exchange) {
+    this.#partition = partition;
+    this.#exchange = exchange;
+  }
+
+  clear(): void {
+    this.#planned.clear();
+    this.#equalAt.clear();
+  }
+
+  /** The region has reported the same positions and the same digest as this one has. */
+  heardEqual(region: RegionId): void {
+    const index = this.#partition.state.header.uncompared?.get(region);
+    if (index !== undefined) this.#partition.proposals.proposeOwn({ kind: 'compared', region, index });
+    this.#planned.delete(region);
+    this.#noteShared(region);
+  }
+
+  /**
+   * The positions of merged values are never reached if their region was lost during the merge. Once all other regions have those values
+   * too, sessions need not wait for the positions.
+   */
+  #noteShared(region: RegionId): void {
+    const { state, proposals } = this.#partition;
+    const index = state.header.ahead?.index;
+    if (index === undefined) return;
+    this.#equalAt.set(region, index);
+    if (state.regions.active().every((other) => this.#equalAt.get(other.region) === index))
+      proposals.proposeOwn({ kind: 'aheadShared', index });
+  }
+
+  /** The region has reported other positions. It can judge this region's values once it has applied the writes that made them. */
+  heard(region: RegionId, positions: Positions): void {
+    const { state, turn } = this.#partition;
+    const index = state.header.uncompared?.get(region);
+    const planned = this.#planned.get(region);
+    if (index === undefined) return void this.#planned.delete(region);
+    if (planned === undefined)
+      return void this.#planned.set(region, { index, positions: state.regions.positions(), sinceMs: turn.now.monoMs });
+    // Equal digests are much cheaper, so they get a chance first.
+    if (turn.now.monoMs - planned.sinceMs < turn.options.timing.linkRetryMs) return;
+    if (covers(positions, planned.positions) && this.#exchange.compare(region, planned)) this.#planned.delete(region);
+  }
+}

@@ -1,0 +1,28 @@
+import type { RegionId } from '@skerry/base';
+import { compareStamps, isTombstone, valueStamp, type Stamp, type Value } from '@skerry/crdt';
+import { isFinalized } from '../cluster-version.ts';
+import type { StateHeader } from '../header.ts';
+
+/*
+ * A write that arrives after a tombstone was collected survives here, while a region that still had the tombstone has discarded it. No
+ * log entry records that, so this partition must compare its values with those of every other region (I9).
+ */
+
+/** The partition may now hold a value that another region has discarded. */
+export function requestComparisons(header: StateHeader): void {
+  if (!isFinalized(header.clusterVersion) || header.regions.size === 0) return;
+  header.uncompared = new Map(Array.from(header.regions.keys(), (region) => [region, header.applied]));
+}
+
+/** A request that was made after `index` remains. */
+export function endComparison(header: StateHeader, region: RegionId, index: number): void {
+  if (header.uncompared?.get(region) !== index) return;
+  const left = new Map([...header.uncompared].filter(([other]) => other !== region));
+  header.uncompared = left.size === 0 ? undefined : left;
+}
+
+/** True if a live part of the value is no later than a collected tombstone. */
+export function predates({ parts }: Value, collected: Stamp): boolean {
+  const alone = parts.map((part) => ({ parts: [part] }));
+  return alone.some((one) => !isTombstone(one) && compareStamps(valueStamp(one), collected) <= 0);
+}
