@@ -3,7 +3,7 @@ import type { Departure, LifeBegun } from './group/departure.ts';
 import type { ChunkStaged, SnapshotReceiver } from './group/snapshot-receiver.ts';
 import type { CausalityWaits } from './offline/causality.ts';
 import type { Acknowledgement, PackWritten } from './offline/pending.ts';
-import { acknowledge, type Holder } from './offline/quorumless.ts';
+import { acknowledge, acknowledgeRetry, type Holder } from './offline/quorumless.ts';
 
 /**
  * All that a partition does only once its disk has what was written before: the order of effects is the one contract between a replica
@@ -63,8 +63,14 @@ export function carryOut(partition: Waiting, effect: AfterDisk): void {
     case 'pushHeld':
       partition.causality.applied();
       return turn.send(effect.from, { kind: 'pushed', partition: partition.id, dots: effect.dots });
+    // The sender counts this replica for `w`, or drops its hints.
+    case 'commitHeld':
+      return turn.send(effect.from, { kind: 'settled', partition: partition.id, dots: effect.dots });
+    // Local reads show the pending writes that a read repair brought.
+    case 'repairHeld':
+      return effect.done();
     // A retry hears that its write was promoted.
     case 'writeSettled':
-      return effect.asking.answer(effect.answer);
+      return acknowledgeRetry(partition, effect);
   }
 }

@@ -68,3 +68,4 @@ export {
   withGrantRecord,
   type LeaseKeys,
 } from './writes/lease-keys.ts';
+export { dropCoveredMarks } from './offline/session-marks.ts';

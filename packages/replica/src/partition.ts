@@ -29,6 +29,7 @@ import { clusterVersionIn, decodeBatch } from './state/batch.ts';
 import { RegionLinks } from './regions/region-links.ts';
 import type { Slice } from './state/slice.ts';
 import { StateMachine, type StateOptions } from './state/state-machine.ts';
+import { firstAsk } from './turn/asking.ts';
 import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
 import { carryOut, type AfterDisk } from './after-disk.ts';
@@ -61,7 +62,7 @@ export class Partition implements OfflineCore {
   readonly links: RegionLinks;
   readonly linkCounters: LinkCounters = new LinkCounters();
   readonly causality: CausalityWaits;
-  readonly readAhead: ReadAhead = new ReadAhead();
+  readonly readAhead: ReadAhead;
   readonly views: LocalViews = new LocalViews(this);
   readonly receiver: SnapshotReceiver;
   readonly heldKeys: HeldKeys = new HeldKeys(this);
@@ -97,6 +98,7 @@ export class Partition implements OfflineCore {
     this.id = id;
     this.turn = turn;
     this.clock = clock;
+    this.readAhead = new ReadAhead(`${turn.options.replica} ${firstAsk(turn)}`);
     this.regionState = host.regionState;
     this.#host = host;
     this.#events = events;
@@ -174,6 +176,16 @@ export class Partition implements OfflineCore {
     return this.#host.keepersOf(this.id, least);
   }
 
+  replicas(): readonly NodeId[] {
+    return this.#host.replicasOf(this.id);
+  }
+
+  persistCommit(): void {
+    const { applied } = this.state;
+    const stored = Math.max(this.log.storedCommit, this.appliedDurable) < applied ? this.log.hardState() : null;
+    if (stored !== null) this.log.putHardState({ ...stored, commit: logIndex(applied) });
+  }
+
   /** Runs `serve` once this node has applied all that was committed when this was called (linearizable read). */
   linearize(read: WaitingRead): void {
     this.#reads.add(read);
@@ -203,7 +215,9 @@ export class Partition implements OfflineCore {
         this.promotions.receive(from, message);
         return;
       case 'settled':
-        for (const dot of message.dots) this.#settle(dot);
+        this.promotions.copyWaits.confirm(from, message.dots);
+        // A replica learns this from its own log, together with the state.
+        if (this.#host.isAway(this.id)) for (const dot of message.dots) this.#settle(dot);
         return;
       case 'leave':
         this.departure.asked(from, message, this.membership.wantedAs(from) !== null);
@@ -272,7 +286,13 @@ export class Partition implements OfflineCore {
 
   get isAtWork(): boolean {
     const waiting = this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#sender.activeCount;
-    if (waiting > 0 || this.isBehind || this.proposals.isWaiting || this.division.isAtWork) return true;
+    if (
+      waiting + this.promotions.copyWaits.count > 0 ||
+      this.isBehind ||
+      this.proposals.isWaiting ||
+      this.division.isAtWork
+    )
+      return true;
     return this.receiver.isClearing || this.links.isAtWork || !this.state.isSettled;
   }
 

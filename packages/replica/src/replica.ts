@@ -86,6 +86,8 @@ export class Replica {
       regionState: new RegionState(this.#turn, this.#partitions),
       saveState,
       keepersOf: (partition, least) => this.#places.keepersOf(partition, least),
+      isAway: (partition) => this.#places.isAway(partition),
+      replicasOf: (partition) => this.#places.replicasOf(partition),
     };
     this.#clock = new HybridClock(options.replica);
     this.#quorumless = new Quorumless(this.#turn, this.#clock);
@@ -115,7 +117,7 @@ export class Replica {
     });
     this.#watches = new Watches(this.#turn, this.#partitions);
     const peerRequests = new PeerRequests(this.#turn);
-    this.#keyReads = new KeyReads(this.#turn, this.#partitions, peerRequests);
+    this.#keyReads = new KeyReads(this.#turn, { ...placed, peerRequests, onRepaired: () => this.#regions.applied() });
     this.#lists = new Lists(this.#turn, this.#partitions);
     this.#historyReads = new HistoryReads(this.#turn, this.#partitions);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);

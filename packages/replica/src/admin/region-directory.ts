@@ -1,5 +1,6 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Asking } from '../turn/asking.ts';
+import { dropCoveredMarks, sessionPositions } from '../offline/session-marks.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import type { LogBatch } from '../ports/link.ts';
@@ -126,13 +127,11 @@ export class RegionDirectory {
     } = this.#turn;
     return {
       version: this.#seenVersion,
-      partitions: this.#partitions.map(({ id, state, slice }) => ({
+      partitions: this.#partitions.map(({ id, state, slice, readAhead }) => ({
         partition: id,
         positions: this.#places.isAway(id)
           ? Array.from(this.#elsewhere.get(id) ?? [], ([origin, sequence]) => ({ origin, sequence }))
-          : Array.from(state.header.origins, ([origin, { applied }]) =>
-              shown.position({ origin, sequence: applied }, rankOf(slice, slices.roots)),
-            ),
+          : sessionPositions({ state, readAhead }).map((one) => shown.position(one, rankOf(slice, slices.roots))),
         promoted: { replica, sequence: state.header.context.maxOf(replica) },
       })),
     };
@@ -143,6 +142,7 @@ export class RegionDirectory {
     for (const { partition, positions } of seen) {
       let known = this.#elsewhere.get(partition);
       if (known === undefined) this.#elsewhere.set(partition, (known = new Map()));
+      if (known.size > positions.length) dropCoveredMarks(known, positions);
       for (const { origin, sequence } of positions) {
         if ((known.get(origin) ?? 0) >= sequence) continue;
         known.set(origin, sequence);

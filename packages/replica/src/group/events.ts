@@ -26,4 +26,8 @@ export interface PartitionHost {
   saveState(): void;
   /** See `Places.keepersOf`. */
   keepersOf(partition: PartitionId, least: number): Iterable<NodeId>;
+  /** See `Places.isAway`. */
+  isAway(partition: PartitionId): boolean;
+  /** See `Places.replicasOf`. */
+  replicasOf(partition: PartitionId): readonly NodeId[];
 }

@@ -4,6 +4,7 @@ import type { Causality, ClientRequest } from '@skerry/api';
 import { partIn } from '../state/regions/seen-in.ts';
 import type { OfflineCore } from './core.ts';
 import type { Gates } from './gates.ts';
+import { neededPositions } from './session-marks.ts';
 
 interface Wanted {
   readonly after: Causality;
@@ -84,7 +85,8 @@ export class CausalityWaits {
   }
 
   #own(after: Causality): Causality | null {
-    return partIn(after, this.#partition.slice, this.#partition.turn.slices.roots);
+    const own = partIn(after, this.#partition.slice, this.#partition.turn.slices.roots);
+    return own && { dots: own.dots, positions: neededPositions(this.#partition, own.positions) };
   }
 
   #lacking({ positions, dots }: Causality, countsPending: boolean): Causality {

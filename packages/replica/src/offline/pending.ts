@@ -4,7 +4,7 @@ import { BySequence } from '../turn/by-sequence.ts';
 import { pendingKeys, type PendingKeys } from '../store/keys.ts';
 import { commandIdOf, type CommandId } from '../state/command-id.ts';
 import { encodeCommand, type Command } from '../state/command.ts';
-import { decodePending, encodePending, type PendingWrite } from '../state/promotion/pending-write.ts';
+import { copyOfPending, decodePending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import type { Promotion } from '../state/promotion/promotion.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Asking } from '../turn/asking.ts';
@@ -38,11 +38,20 @@ export interface WriteHeld {
   readonly early: Extract<Answer, { kind: 'key' }> | null;
 }
 
+/** A client has retried a write that is committed, and waits for it to be durable at `copies` replicas. */
+export interface WriteSettled extends Pick<WriteHeld, 'copies' | 'timeoutMs' | 'asking'> {
+  readonly kind: 'writeSettled';
+  readonly answer: Answer;
+  /** null: the first attempt was not a quorum-less write, or was rejected. */
+  readonly dot: Dot | null;
+}
+
 /** What tells somebody that a write without a quorum is safe here. */
 export type Acknowledgement =
   | WriteHeld
-  | { readonly kind: 'pushHeld'; readonly from: NodeId; readonly dots: readonly Dot[] }
-  | { readonly kind: 'writeSettled'; readonly asking: Asking; readonly answer: Answer };
+  | WriteSettled
+  | { readonly kind: 'pushHeld' | 'commitHeld'; readonly from: NodeId; readonly dots: readonly Dot[] }
+  | { readonly kind: 'repairHeld'; readonly done: () => void };
 
 /** A pack is in the batch, with who waits for it. */
 export interface PackWritten {
@@ -237,7 +246,7 @@ export class PendingWrites {
   holdReceived(received: PendingWrite): Held {
     const known = this.find(received.write.op.dot);
     if (known !== null) return known;
-    const pending = decodePending(new ByteReader(pendingBytes(received)));
+    const pending = copyOfPending(received);
     return this.#hold(pending, pending.command);
   }
 
@@ -360,10 +369,4 @@ function heldOf(pack: Pack): Held[] {
     held.push(new Held(pending, { pack, start: end - pending.command.length, end, durable: true, heldSinceMs: 0 }));
   }
   return held;
-}
-
-function pendingBytes(pending: PendingWrite): Uint8Array {
-  const writer = new ByteWriter(64 + pending.command.length);
-  encodePending(writer, pending);
-  return writer.finish();
 }

@@ -3,6 +3,7 @@ import { membersOf } from '@skerry/raft';
 import { dotFromText, dotToText, type Dot } from '@skerry/crdt';
 
 import type { OfflineCore } from './core.ts';
+import { CopyWaits, type CopyWait } from './copy-waits.ts';
 import type { Held } from './pending.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
@@ -27,10 +28,6 @@ interface SettleWait {
   readonly isOpen: () => boolean;
 }
 
-interface CopyWait extends SettleWait {
-  readonly copies: number;
-}
-
 /** What a peer was sent and has not confirmed: when, by dot, and the bytes of all. */
 interface PushWindow {
   readonly sentMs: Map<Held, number>;
@@ -51,6 +48,7 @@ function confirm(window: PushWindow, held: Held): void {
 
 /** What happens to pending writes: pushed to the peers that can be reached, promoted when a leader can be. */
 export class Promotions {
+  readonly copyWaits: CopyWaits;
   readonly #partition: OfflineCore;
   /** Accepted by this node and not handed over, in the order of their dots. */
   readonly #own: Fifo<Held> = new Fifo();
@@ -68,13 +66,11 @@ export class Promotions {
   /** By peer: when it was last sent each write that it has not confirmed. */
   readonly #pushed: Map<NodeId, PushWindow> = new Map();
   readonly #refused: RefusedPushes = new RefusedPushes();
-  readonly #copyWaits: Map<Held, CopyWait[]> = new Map();
-  /** The most copies that any of them has waited for, since there was last none. */
-  #copiesMax = 0;
   readonly #settleWaits: Map<string, SettleWait[]> = new Map();
 
   constructor(partition: OfflineCore) {
     this.#partition = partition;
+    this.copyWaits = new CopyWaits(partition);
   }
 
   /** This node has these on its disk now. */
@@ -93,15 +89,10 @@ export class Promotions {
     this.#ownBytes = 0;
   }
 
-  /** Runs `run` once `copies` nodes hold the write durably, this one included, or it is committed. */
+  /** Runs `run` once `copies` replicas have the write durably. */
   whenCopies(held: Held, wait: CopyWait): void {
-    const { copies } = wait;
-    if (held.holderCount + 1 >= copies || held.released) return wait.run();
-    const waits = this.#copyWaits.get(held) ?? [];
-    waits.push(wait);
-    this.#copiesMax = this.#copyWaits.size === 0 ? copies : Math.max(this.#copiesMax, copies);
-    this.#copyWaits.set(held, waits);
-    this.#push(true);
+    this.copyWaits.add(held.write.op.dot, held, wait);
+    if (this.copyWaits.pending.has(held)) this.#push(true);
   }
 
   /** Runs `run` when the write with this dot is settled here. */
@@ -114,7 +105,6 @@ export class Promotions {
   /** Forgets waits that nobody wants any more. */
   prune(): void {
     pruneWaits(this.#settleWaits);
-    pruneWaits(this.#copyWaits);
   }
 
   settled(dot: Dot, held: Held | null): void {
@@ -125,7 +115,7 @@ export class Promotions {
       }
       this.#progressMs = this.#partition.turn.now.monoMs;
       for (const pushed of this.#pushed.values()) confirm(pushed, held);
-      if (this.#copyWaits.size > 0) this.#runAll(this.#copyWaits, held, (wait) => wait.run());
+      this.copyWaits.pending.delete(held);
     }
     if (this.#settleWaits.size > 0) this.#runAll(this.#settleWaits, dotToText(dot), (wait) => wait.run());
   }
@@ -164,6 +154,7 @@ export class Promotions {
   }
 
   tick(): void {
+    this.copyWaits.tick();
     const { pending, turn } = this.#partition;
     if (pending.count === 0 || turn.now.monoMs - this.#lastSweepMs < sweepEveryMs) return;
     this.#lastSweepMs = turn.now.monoMs;
@@ -276,11 +267,13 @@ export class Promotions {
   }
 
   receive(from: NodeId, message: Extract<PeerMessage, { kind: 'push' | 'pushed' | 'settledAsk' }>): void {
-    const { turn, id, state } = this.#partition;
+    const { pending, state } = this.#partition;
     if (message.kind === 'push') return this.receivePush(from, message.writes);
     if (message.kind === 'pushed') return this.#receivePushed(from, message.dots);
     const dots = message.dots.filter((dot) => state.header.context.has(dot));
-    if (dots.length > 0) turn.send(from, { kind: 'settled', partition: id, dots });
+    if (dots.length === 0) return;
+    this.#partition.persistCommit();
+    pending.acknowledge({ kind: 'commitHeld', from, dots });
   }
 
   receivePush(from: NodeId, writes: readonly PendingWrite[]): void {
@@ -291,6 +284,7 @@ export class Promotions {
     for (const write of writes) {
       const { dot, stamp } = write.write.op;
       clock.observe(stamp);
+      if (state.header.context.has(dot)) this.#partition.persistCommit();
       if (!isHere(dot)) {
         const isFull = turn.storageFull || pending.isFull(turn.options.limits);
         if (isFull || this.#refused.isAfterOne(dot, isHere, monoMs)) {
@@ -311,13 +305,8 @@ export class Promotions {
       if (held === null) continue;
       if (pushed !== undefined) confirm(pushed, held);
       held.addHolder(from);
-      const waits = this.#copyWaits.get(held);
-      if (waits === undefined) continue;
-      const open = waits.filter((wait) => held.holderCount + 1 < wait.copies);
-      if (open.length > 0) this.#copyWaits.set(held, open);
-      else this.#copyWaits.delete(held);
-      for (const wait of waits) if (!open.includes(wait)) wait.run();
     }
+    this.copyWaits.confirm(from, dots);
     this.#push(this.#partition.leader === null);
   }
 
@@ -330,19 +319,19 @@ export class Promotions {
     if (pending.count === 0) return;
     const now = turn.now.monoMs;
     const isPromoting = !all && canPropose && now - this.#progressMs < pushAgainMs;
-    if (isPromoting && this.#copyWaits.size === 0) return;
-    const copies = this.#copyWaits.size === 0 ? 0 : this.#copiesMax;
-    for (const peer of this.#partition.keepers(canPropose ? copies : Math.max(copies, copiesUnpromoted))) {
+    const awaited = this.copyWaits.pending;
+    if (isPromoting && awaited.size === 0) return;
+    for (const peer of this.#partition.keepers(canPropose ? 0 : copiesUnpromoted)) {
       const pushed = this.#pushed.get(peer) ?? { sentMs: new Map<Held, number>(), bytes: 0 };
       this.#pushed.set(peer, pushed);
       const writes: PendingWrite[] = [];
-      for (const held of isPromoting ? this.#copyWaits.keys() : pending.all()) {
+      for (const held of isPromoting ? awaited : pending.all()) {
         // Also to the node that accepted it: that may have lost its disk, and says if not.
         if (!held.durable || held.isHeldBy(peer)) continue;
         const sentMs = pushed.sentMs.get(held);
         if (sentMs !== undefined && now - sentMs < pushAgainMs) continue;
         const isEarly = !all && !isPromoting && now - held.heldSinceMs < pushAfterMs;
-        if (isEarly && !this.#copyWaits.has(held)) continue;
+        if (isEarly && !awaited.has(held)) continue;
         if (sentMs === undefined) {
           const { size } = pushed.sentMs;
           if (size >= pushCountMax || (size > 0 && pushed.bytes + held.bytes > pushBytesMax)) break;

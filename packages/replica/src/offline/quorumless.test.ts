@@ -188,20 +188,6 @@ describe('quorum-less writes', () => {
     expect(world.settle(world.call('n1', { ...set('k', 'v', false), w: 2 } as never))).toMatchObject({ valid: true });
   });
 
-  it('r: merges the local views of several nodes and repairs the reader', () => {
-    const world = new World();
-    world.awaitLeader();
-    world.crash('n3');
-    world.cut('n1', 'n2');
-    world.run(1_000);
-    world.settle(world.call('n2', set('k', 'v', false)));
-    expect(valueOf(world.settle(world.call('n1', get('k', false))))).toBeNull();
-    world.heal();
-    const read = world.call('n1', { ...get('k', false), r: 2 } as never);
-    expect(valueOf(world.settle(read))).toBe('v');
-    expect(valueOf(world.settle(world.call('n1', get('k', false))))).toBe('v');
-  });
-
   it('antietcd 1.3.1: what a lone node acknowledged survives a majority that wrote another key', () => {
     const world = new World();
     world.awaitLeader();

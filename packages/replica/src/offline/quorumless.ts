@@ -23,7 +23,7 @@ import { formatReceipt, versionOf } from '../state/names.ts';
 import type { OfflineCore } from './core.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';
-import type { Acknowledgement, Held, WriteHeld } from './pending.ts';
+import type { Acknowledgement, Held, WriteHeld, WriteSettled } from './pending.ts';
 import type { Answer, Idempotency, WriteId, WriteOperation } from '@skerry/api';
 import type { CommandId } from '../state/command-id.ts';
 import { noEarlierAttempt } from '../state/idempotency.ts';
@@ -39,6 +39,8 @@ export interface Holder extends OfflineCore {
   readonly promotions: Promotions;
   afterDisk(effect: Acknowledgement): void;
 }
+
+type Settled = Pick<WriteSettled, 'answer' | 'dot'>;
 
 type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
 
@@ -80,15 +82,15 @@ export class Quorumless {
   ): void {
     const { answer } = asking;
     const { idempotency } = id;
+    const copies = operation.w ?? 1;
     const replayed = idempotency === undefined ? null : this.#replay(partition, idempotency);
-    if (replayed !== null) return partition.afterDisk({ kind: 'writeSettled', asking, answer: replayed });
+    if (replayed !== null) return whenSettled(partition, { ...replayed, copies, timeoutMs, asking });
     const attempt = idempotency === undefined ? null : partition.pending.findAttempt(idempotency);
     if (attempt !== null && attempt.idempotency?.fingerprint !== idempotency?.fingerprint) return answer(keyReused);
     const again = attempt ?? partition.pending.findWrite(id.client, id.sequence);
     if (again !== null && again.write.key !== operation.key) return answer(reusedId);
     const before = again === null ? this.#settledBefore(partition, id) : null;
-    if (before !== null) return partition.afterDisk({ kind: 'writeSettled', asking, answer: before });
-    const copies = operation.w ?? 1;
+    if (before !== null) return whenSettled(partition, { ...before, copies, timeoutMs, asking });
     if (again !== null) return this.#whenHeld(partition, again, { copies, timeoutMs, asking });
     // Without a quorum, only a real write can record an idempotency key.
     if (idempotency !== undefined && idempotency.mode !== 'write')
@@ -200,28 +202,34 @@ export class Quorumless {
   }
 
   /** A retry of a write that is promoted already. */
-  #settledBefore(partition: Holder, id: WriteId): Answer | null {
+  #settledBefore(partition: Holder, id: WriteId): Settled | null {
     const session = partition.state.sessions.find(id.client);
     if (session === null || !session.done.has(id.sequence)) return null;
     const result = partition.state.resultOf(session, id);
     if (result?.kind !== 'promoted')
-      return errorAnswer('SEQUENCE_ANSWERED', 'the response to this write was already delivered');
+      return {
+        answer: errorAnswer('SEQUENCE_ANSWERED', 'the response to this write was already delivered'),
+        dot: null,
+      };
     return this.#promoted(partition, result);
   }
 
   /** The response if an earlier attempt with this idempotency key is committed. */
-  #replay(partition: Holder, idempotency: Idempotency): Answer | null {
+  #replay(partition: Holder, idempotency: Idempotency): Settled | null {
     const first = partition.state.idempotency.find(idempotency);
     if (first === null) return null;
-    if (first.fingerprint !== idempotency.fingerprint) return keyReused;
+    if (first.fingerprint !== idempotency.fingerprint) return { answer: keyReused, dot: null };
     return first.result.kind === 'promoted'
       ? this.#promoted(partition, first.result)
-      : writeAnswer('update', '', first.result);
+      : { answer: writeAnswer('update', '', first.result), dot: null };
   }
 
-  #promoted({ id }: Holder, { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null }): Answer {
+  #promoted({ id }: Holder, { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null }): Settled {
     const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(id), dot);
-    return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(stamp), receipt };
+    return {
+      answer: { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(stamp), receipt },
+      dot,
+    };
   }
 }
 
@@ -231,10 +239,31 @@ export function acknowledge(partition: Holder, { held, copies, timeoutMs, asking
   const given = early ?? accepted(partition, held);
   if (copies <= 1) return answer(given);
   partition.promotions.whenCopies(held, { copies, run: () => answer(given), isOpen });
+  undecidedAfter(partition, given, { timeoutMs, asking });
+}
+
+function whenSettled(partition: Holder, retry: Omit<WriteSettled, 'kind'>): void {
+  if (retry.copies > 1) partition.persistCommit();
+  partition.afterDisk({ kind: 'writeSettled', ...retry });
+}
+
+/** The first attempt may have timed out for lack of replicas, so a retry waits for them too. */
+export function acknowledgeRetry(partition: Holder, { answer, dot, copies, timeoutMs, asking }: WriteSettled): void {
+  if (copies <= 1 || dot === null || answer.kind !== 'key') return asking.answer(answer);
+  partition.promotions.copyWaits.add(dot, null, { copies, run: () => asking.answer(answer), isOpen: asking.isOpen });
+  undecidedAfter(partition, answer, { timeoutMs, asking });
+}
+
+/** At the deadline, the write is stored and takes effect, but fewer replicas than requested have confirmed it. */
+function undecidedAfter(
+  { turn }: Holder,
+  given: Extract<Answer, { kind: 'key' }>,
+  { timeoutMs, asking }: Pick<WriteHeld, 'timeoutMs' | 'asking'>,
+): void {
   if (timeoutMs === null) return;
-  const { turn } = partition;
-  // It is held here and will be promoted, but fewer copies than wanted are known of.
-  turn.at(turn.now.monoMs + timeoutMs, () => answer({ ...given, valid: false, timeout: true, outcome: 'undecided' }));
+  turn.at(turn.now.monoMs + timeoutMs, () =>
+    asking.answer({ ...given, valid: false, timeout: true, outcome: 'undecided' }),
+  );
 }
 
 function accepted(partition: Holder, { write }: Held): Extract<Answer, { kind: 'key' }> {

@@ -1,10 +1,10 @@
 import type { Value } from '@skerry/crdt';
 import { encoded, keyValue } from '../state/record.ts';
+import type { Positions } from '../state/regions/region-record.ts';
+import { laterPositions } from '../state/values/tombstones.ts';
+import type { KeyCopy } from '../turn/peer-message.ts';
 
-interface Ahead {
-  readonly value: Value | null;
-  /** Index up to which the leader had applied. */
-  readonly applied: number;
+interface Ahead extends KeyCopy {
   readonly bytes: number;
 }
 
@@ -13,20 +13,29 @@ const countMax = 16_384;
 const bytesMax = 16 * 1_024 * 1_024;
 
 /**
- * What this node answered out of the leader's state, which is ahead of its own: its local reads must not go back behind that
- * (I13). Both states come of one log, so the leader's value holds all that the own one does.
+ * Values from replicas that are ahead of this one, which local reads return until this replica has caught up. They come from read repair,
+ * and from consistent reads that the leader served for this node (I13). All replicas apply one log, so such a value includes the own one.
  */
 export class ReadAhead {
+  /** Differs between processes, because a restart loses the values. */
+  readonly name: string;
+  /** The highest positions of all values. */
+  positions: Positions = new Map();
   readonly #byKey: Map<string, Ahead> = new Map();
   #bytes = 0;
   #appliedMax = 0;
 
-  note(key: string, value: Value | null, applied: number): void {
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  note(key: string, { value, applied, positions }: KeyCopy): void {
     const known = this.#byKey.get(key);
     if (known !== undefined && known.applied >= applied) return;
     this.#forget(key);
     const bytes = key.length + (value === null ? 0 : encoded(keyValue, value, 256).length);
-    this.#byKey.set(key, { value, applied, bytes });
+    this.#byKey.set(key, { value, applied, positions, bytes });
+    this.positions = laterPositions(this.positions, positions);
     this.#bytes += bytes;
     this.#appliedMax = Math.max(this.#appliedMax, applied);
     for (const oldest of this.#byKey.keys()) {
@@ -37,9 +46,13 @@ export class ReadAhead {
 
   /** The value to read in place of the own one; undefined: the own one is as new. */
   find(key: string, applied: number): Value | null | undefined {
+    return this.copyOf(key, applied)?.value;
+  }
+
+  copyOf(key: string, applied: number): KeyCopy | undefined {
     if (this.#byKey.size === 0) return undefined;
     const known = this.#byKey.get(key);
-    return known === undefined || known.applied <= applied ? undefined : known.value;
+    return known === undefined || known.applied <= applied ? undefined : known;
   }
 
   keysWith(prefix: string): string[] {
@@ -48,7 +61,9 @@ export class ReadAhead {
 
   /** The own state has come to `applied`. */
   caughtUp(applied: number): void {
-    if (this.#byKey.size === 0 || applied < this.#appliedMax) return;
+    if (this.#appliedMax === 0 || applied < this.#appliedMax) return;
+    this.#appliedMax = 0;
+    this.positions = new Map();
     this.#byKey.clear();
     this.#bytes = 0;
   }

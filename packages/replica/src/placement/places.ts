@@ -84,8 +84,6 @@ export class Places {
   /** False: the message has nothing to do with what this node is to the partition. */
   isFor(partition: PartitionId, { kind }: PeerMessage): boolean {
     const isAway = this.isAway(partition);
-    // Its own log tells a holder, and its state with it.
-    if (kind === 'settled') return isAway;
     if (kind === 'push' || kind === 'viewAsk') return !isAway || !this.#canGetDone(partition);
     return true;
   }
@@ -125,6 +123,13 @@ export class Places {
   leaderOf(partition: PartitionId): NodeId | null {
     const leader = this.#partitions[partition]?.leader ?? null;
     return leader === null || this.isAway(partition) ? (this.groupOf(partition)?.leader ?? leader) : leader;
+  }
+
+  /** The voters of the partition's group, the outgoing ones included. */
+  replicasOf(partition: PartitionId): readonly NodeId[] {
+    const config = this.isAway(partition) ? undefined : this.#partitions[partition]?.config;
+    if (config !== undefined) return [...new Set([...config.voters, ...config.votersOutgoing])];
+    return this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
   }
 
   /** As its leader says, or else as the region has written down. */

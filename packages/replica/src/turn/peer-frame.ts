@@ -22,7 +22,8 @@ import {
   keyValue,
   type Field,
 } from '../state/record.ts';
-import type { PeerMessage } from './peer-message.ts';
+import { positionsLayout } from '../state/regions/region-record.ts';
+import type { KeyCopy, PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
 import { progressMessages } from './progress-message.ts';
 import { announcementLayout } from './announcement.ts';
@@ -38,6 +39,8 @@ const value: Field<Value> = {
   write: (w, given) => w.bytes(encoded(keyValue, given, 128)),
   read: (r) => decoded(keyValue, r.bytes()),
 };
+
+const copy = record<KeyCopy>({ value: optional(value), applied: count, positions: positionsLayout });
 
 const layout: Field<readonly PeerMessage[]> = list(
   union<PeerMessage>('kind of peer message', {
@@ -66,6 +69,9 @@ const layout: Field<readonly PeerMessage[]> = list(
     relay: [11, { partition, region, frame: bytes, note: bool }],
     clockAsk: [12, { sentMs: count }],
     clock: [13, { sentMs: count, wallMs: count }],
+    replicaView: [60, { partition, ask: count, writes, copy }],
+    repair: [61, { partition, ask: count, key: text, copy }],
+    repaired: [62, { partition, ask: count }],
     readAsk: [14, { partition, ask: count, key: text }],
     read: [15, { partition, ask: count, applied: count, value: optional(value) }],
     raftOf: [16, { partition, life: count, message }],

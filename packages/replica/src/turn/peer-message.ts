@@ -2,15 +2,30 @@ import type { ClientId, NodeId, PartitionId, RegionId } from '@skerry/base';
 import type { Dot, Value } from '@skerry/crdt';
 import type { Message, SnapshotMeta } from '@skerry/raft';
 import type { GossipMessage } from '../gossip/message.ts';
+import type { Positions } from '../state/regions/region-record.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PlacementMessage } from './placement-message.ts';
 import type { ProgressMessage } from './progress-message.ts';
 import type { Announcement } from './announcement.ts';
 
+/** A key's committed value at one replica. */
+export interface KeyCopy {
+  readonly value: Value | null;
+  /** The Raft index up to which that replica had applied. */
+  readonly applied: number;
+  /** The log positions that the value may reflect. */
+  readonly positions: Positions;
+}
+
+export type ReadMessage = Extract<
+  PeerMessage,
+  { kind: 'viewAsk' | 'view' | 'replicaView' | 'repair' | 'repaired' | 'readAsk' | 'read' }
+>;
+
 /** What a partition takes itself: not of the node as such, and no read of a key. */
 export type PartitionMessage = Exclude<
   Extract<PeerMessage, { partition: PartitionId }>,
-  { kind: 'view' | 'viewAsk' | 'read' | 'readAsk' | 'progress' }
+  { kind: ReadMessage['kind'] | 'progress' }
 >;
 
 /** What the nodes of a region say to each other. All may be lost, repeated and, across connections, reordered. */
@@ -35,7 +50,7 @@ export type PeerMessage =
   | { readonly kind: 'push'; readonly partition: PartitionId; readonly writes: readonly PendingWrite[] }
   /** These are held durably here, or are settled. */
   | { readonly kind: 'pushed'; readonly partition: PartitionId; readonly dots: readonly Dot[] }
-  /** Which of these are promoted? From a node that is no holder, and keeps them until they are. */
+  /** Which of these are promoted? From a hint node, which keeps them until they are, or for a write that waits for `w`. */
   | { readonly kind: 'settledAsk'; readonly partition: PartitionId; readonly dots: readonly Dot[] }
   | { readonly kind: 'settled'; readonly partition: PartitionId; readonly dots: readonly Dot[] }
   /** A local view for a read that asked for several; answered with pending writes and the committed value. */
@@ -47,6 +62,23 @@ export type PeerMessage =
       readonly writes: readonly PendingWrite[];
       readonly committed: Value | null;
     }
+  /** Replaces `view` between nodes of 0.4 and later. */
+  | {
+      readonly kind: 'replicaView';
+      readonly partition: PartitionId;
+      readonly ask: number;
+      readonly writes: readonly PendingWrite[];
+      readonly copy: KeyCopy;
+    }
+  /** Follows a `replicaView` that was stale, and a `push` of the pending writes that it lacked. */
+  | {
+      readonly kind: 'repair';
+      readonly partition: PartitionId;
+      readonly ask: number;
+      readonly key: string;
+      readonly copy: KeyCopy;
+    }
+  | { readonly kind: 'repaired'; readonly partition: PartitionId; readonly ask: number }
   /** A read for the leader to serve in the place of a node that cannot; answered with the committed value. */
   | { readonly kind: 'readAsk'; readonly partition: PartitionId; readonly ask: number; readonly key: string }
   | {

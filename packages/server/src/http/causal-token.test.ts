@@ -28,6 +28,14 @@ const accepted = (dot: string, partition = 0): KeyAnswer => ({
 });
 
 describe('what a caller has seen', () => {
+  test('keeps the mark of a value that was ahead of its log until a node has reached that position', () => {
+    const token = CausalToken.parse('0:a-5+70000000a-9:', 4);
+    token.fold(seen(0, [8, 1], 0));
+    expect(token.toString()).toBe('0:a-8+70000000a-9+b-1:');
+    token.fold(seen(0, [9, 1], 0));
+    expect(token.toString()).toBe('0:a-9+b-1:');
+  });
+
   test('is the farthest position of each origin', () => {
     const token = CausalToken.parse('', 4);
     token.fold(seen(0, [5, 300], 0));

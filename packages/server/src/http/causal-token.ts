@@ -1,6 +1,6 @@
 import { type ReplicaId, replicaId } from '@skerry/base';
 import { parseReceipt, type After } from '@skerry/protocol';
-import { isOfKey, positionsOfKey, type Causality, type KeyAnswer, type Seen } from '@skerry/replica';
+import { dropCoveredMarks, isOfKey, positionsOfKey, type Causality, type KeyAnswer, type Seen } from '@skerry/replica';
 import { HttpError } from './problem.ts';
 
 /** Header of requests and answers: a caller that hands back what it got last reads what it has seen or written, anywhere. */
@@ -67,6 +67,7 @@ export class CausalToken {
     for (const { origin, sequence } of only === null ? positions : positionsOfKey(positions, only.key, only.roots)) {
       known.positions.set(origin, Math.max(sequence, known.positions.get(origin) ?? 0));
     }
+    dropCoveredMarks(known.positions, positions);
     // Those are settled in entries that these positions cover.
     known.dots = known.dots.filter(
       (dot) =>

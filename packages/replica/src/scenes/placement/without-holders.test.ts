@@ -158,40 +158,40 @@ describe('a region in which all holders of a partition are away', () => {
     for (let i = 0; i < 3; i++) expect(world.settle(world.call(taker, list, { timeoutMs: 100 }), 50)).toEqual(first);
   });
 
-  it('counts the next nodes on the ring among `w` copies', () => {
+  it('counts only replicas for `w` and `r`, so that the two always overlap', () => {
     const { world, holders, rest } = placed();
+    const write = (w: number): Operation => ({ ...set(k1, `w${w}`, false), w }) as Operation;
+    const read = (r: number): Operation => ({ ...get(k1, false), r }) as Operation;
+    expect(world.settle(world.call(rest[0]!, write(9)), 300)).toMatchObject({ valid: true });
+    expect(valueOf(world.settle(world.call(rest[1]!, read(9)), 300))).toBe('w9');
     crashAll(world, holders.slice(1));
-    const three = { ...(set(k1, 'three', false) as Extract<Operation, { kind: 'set' }>), w: 3 };
-    expect(world.settle(world.call(holders[0]!, three, { timeoutMs: 1_000 }), 300)).toMatchObject({ valid: true });
+    for (const operation of [write(2), read(2)])
+      expect(world.settle(world.call(holders[0]!, operation, { timeoutMs: 300 }))).toMatchObject({ timeout: true });
     world.crash(holders[0]!);
-    expect(world.settle(world.call(rest[0]!, { ...three, w: 4 }, { timeoutMs: 1_000 }), 300)).toMatchObject({
-      valid: true,
-    });
-    // There are four nodes left.
-    expect(world.settle(world.call(rest[0]!, { ...three, w: 5 }, { timeoutMs: 300 }))).toMatchObject({
-      timeout: true,
-      outcome: 'undecided',
-    });
+    const hinted = world.call(rest[0]!, write(3));
+    world.run(1_000);
+    expect(hinted.answer).toBeUndefined();
     startAll(world, holders);
+    expect(world.settle(hinted)).toMatchObject({ valid: true });
     world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
   });
 
-  it('keeps no copy for ever, also of a write that the only holder accepted', () => {
-    const world = region({ nodeCount: 4, replication: 1 });
+  it('keeps no copy for ever, also if only the holder that accepted the write confirms it', () => {
+    const world = region({ nodeCount: 4, replication: 2 });
     const holders = (): string[] =>
       world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.isHere);
-    world.until(() => holders().length === 1 && world.leader(partition) !== null, 60_000);
+    world.until(() => holders().length === 2 && world.leader(partition) !== null, 60_000);
     world.run(1_500);
-    const [holder] = holders();
+    const [holder, other] = holders() as [string, string];
+    const keepers = world.names.filter((name) => name !== holder && name !== other);
     world.passes = (_, __, message) => message.kind !== 'settled';
-    const two = { ...(set(k1, 'two', false) as Extract<Operation, { kind: 'set' }>), w: 2 };
-    expect(world.settle(world.call(holder!, two))).toMatchObject({ valid: true });
-    const keepers = world.names.filter((name) => kept(world, [name])[0] === 1);
-    expect(keepers.length).toBeGreaterThan(0);
+    world.crash(other);
+    world.settle(world.call(holder, set(k1, 'two', false)));
+    world.until(() => kept(world, keepers).every((count) => count === 1));
     // From now on they know only who accepted it.
     crashAll(world, keepers);
-    startAll(world, keepers);
-    world.passes = () => true;
+    startAll(world, [...keepers, other]);
+    world.passes = (_, to, { kind }) => kind !== 'push' || to !== other;
     world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
   });
 

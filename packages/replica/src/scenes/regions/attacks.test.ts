@@ -166,7 +166,7 @@ it('a read that merges views takes no answer to a question of an earlier life, a
   // n1 asks for views of `a`; the answers are slow.
   const late: { from: string; message: PeerMessage }[] = [];
   world.passes = (from, to, message) => {
-    if (to !== 'n1' || message.kind !== 'view') return true;
+    if (to !== 'n1' || message.kind !== 'replicaView') return true;
     late.push({ from, message });
     return false;
   };

@@ -1,12 +1,10 @@
 import { expect, it } from 'vitest';
-import { addElement, del, elements, hasRecord, header, only } from '../../testing/evictions.ts';
+import type { Answer } from '@skerry/api';
+import { addElement, del, elements, evict, hasRecord, header, healed, only } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
-/*
- * Found by a reader who had not seen the work. No region is evicted. While a region merges the values of another one, page by page, its state holds more than its positions tell.
- * It gives that state to others with these positions, and answers sessions with them.
- */
+/* While a region merges the values of another one, page by page, its state is ahead of its log positions. No region is evicted. */
 
 function applied(world: RegionsWorld, at: string, of: string): number {
   return header(world, at).origins.get(header(world, of).origin)?.applied ?? 0;
@@ -64,14 +62,48 @@ it('I11: a tombstone that comes with a state which is half merged waits for the 
   expect([hasRecord(world, 'r3', 'k'), elements(world, 'r3')]).toEqual([true, null]);
 });
 
-it.fails('I13: a session that read a state which is half merged reads no older one without being told that it is behind (skipped because of a known bug, listed in docs/limits.md)', () => {
+const read = { kind: 'read', key: 'k', type: 'set', consistent: true } as const;
+
+/** Returns a function that reads `k` for a session which has seen all that `region` shows now. */
+function sessionAt(world: RegionsWorld, region: string): (at: string) => Answer {
+  expect(elements(world, region)).toBeNull();
+  const { positions } = world.world(region).replica('n1').seen().partitions[0]!;
+  return (at) =>
+    world.settle(world.world(at).callAfter('n1', read, { after: { positions, dots: [] }, timeoutMs: 300 }));
+}
+
+it('I13: a session that read a state which is half merged reads no older one without being told that it is behind', () => {
   const world = half();
-  const read = { kind: 'read', key: 'k', type: 'set', consistent: true } as const;
-  expect(world.ask('r2', read)).toMatchObject({ valid: true });
-  expect(elements(world, 'r2')).toBeNull();
-  // As a client does: what its node has seen is what it has seen.
-  const { positions } = world.world('r2').replica('n1').seen().partitions[0]!;
-  const call = world.world('r4').callAfter('n1', read, { after: { positions, dots: [] }, timeoutMs: 300 });
-  const answer = world.settle(call);
-  expect([answer.kind === 'key' && answer.view !== undefined, answer]).toMatchObject([true, { behind: true }]);
+  world.stopRegion('r2');
+  world.startRegion('r2');
+  const readAt = sessionAt(world, 'r2');
+  expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
+  for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
+  healed(world);
+  for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
+});
+
+it('I13: a session that read a complete state is behind in a region that has merged half of it', () => {
+  const world = half();
+  expect(sessionAt(world, 'r1')('r2')).toMatchObject({ behind: true });
+});
+
+it('I13: a region that merges a half merged state passes on to its sessions how far that state was ahead', () => {
+  const world = half();
+  world.passes = () => true;
+  only(world, 'r2r3');
+  world.until(() => applied(world, 'r3', 'r2') === 41, 30_000, 'r3 has the state of r2');
+  const readAt = sessionAt(world, 'r3');
+  expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
+  expect(readAt('r3')).not.toHaveProperty('behind');
+});
+
+it('I13: new sessions are not behind for good if the region whose state was half merged is lost', () => {
+  const world = half();
+  world.passes = () => true;
+  world.stopRegion('r1');
+  only(world, 'r2r3', 'r2r4', 'r3r4');
+  evict(world, 'r2', 'r1');
+  world.until(() => world.isConverged(), 30_000, 'the other regions agree');
+  expect(sessionAt(world, 'r2')('r4')).not.toHaveProperty('behind');
 });

@@ -1,5 +1,5 @@
 import type { Idempotency } from '@skerry/api';
-import type { ByteReader, ByteWriter, ClientId, NodeId } from '@skerry/base';
+import { ByteReader, ByteWriter, type ClientId, type NodeId } from '@skerry/base';
 import { decodePromote } from '../command.ts';
 import { readNode } from '../fields.ts';
 import type { Promotion } from './promotion.ts';
@@ -18,6 +18,13 @@ export interface PendingWrite {
 
 export function encodePending(writer: ByteWriter, { origin, command }: PendingWrite): void {
   writer.text(origin).raw(command);
+}
+
+/** A copy that can outlive the frame in which the write arrived. */
+export function copyOfPending(pending: PendingWrite): PendingWrite {
+  const writer = new ByteWriter(64 + pending.command.length);
+  encodePending(writer, pending);
+  return decodePending(new ByteReader(writer.finish()));
 }
 
 /** Bytes inside the result are views of the input. */

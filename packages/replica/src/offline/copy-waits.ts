@@ -1,0 +1,95 @@
+import type { NodeId } from '@skerry/base';
+import { dotToText, type Dot } from '@skerry/crdt';
+import type { OfflineCore } from './core.ts';
+import type { Held } from './pending.ts';
+
+export interface CopyWait {
+  /** The option `w`. */
+  readonly copies: number;
+  readonly run: () => void;
+  readonly isOpen: () => boolean;
+}
+
+interface AwaitedWrite {
+  readonly dot: Dot;
+  /** null: the write was already committed when its retry arrived. */
+  readonly held: Held | null;
+  /** The nodes that have confirmed it since the wait began, and this node. */
+  readonly confirmed: Set<NodeId>;
+  waits: CopyWait[];
+}
+
+const askEveryMs = 50;
+const dotsAskedMax = 4_096;
+
+/**
+ * Quorum-less writes whose callers wait for `w` replicas. A replica counts once its local reads show the write, also after a restart.
+ * Hint nodes do not count, and neither does the commit, because a read of the other replicas could then miss the write.
+ */
+export class CopyWaits {
+  /** The awaited writes that are still pending. `Promotions` pushes them to the replicas. */
+  readonly pending: Set<Held> = new Set();
+  readonly #partition: OfflineCore;
+  readonly #byDot: Map<string, AwaitedWrite> = new Map();
+  #askedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(partition: OfflineCore) {
+    this.#partition = partition;
+  }
+
+  get count(): number {
+    return this.#byDot.size;
+  }
+
+  /** The write must be durable on this node. */
+  add(dot: Dot, held: Held | null, wait: CopyWait): void {
+    const name = dotToText(dot);
+    const write = this.#byDot.get(name) ?? { dot, held, confirmed: new Set<NodeId>(), waits: [] };
+    this.#byDot.set(name, write);
+    write.confirmed.add(this.#partition.turn.options.node);
+    write.waits.push(wait);
+    if (held?.released === false) this.pending.add(held);
+    this.#review(write, this.#partition.replicas());
+  }
+
+  confirm(from: NodeId, dots: readonly Dot[]): void {
+    if (this.#byDot.size === 0) return;
+    const replicas = this.#partition.replicas();
+    for (const dot of dots) {
+      const write = this.#byDot.get(dotToText(dot));
+      write?.confirmed.add(from);
+      if (write !== undefined) this.#review(write, replicas);
+    }
+  }
+
+  /** Committed writes reach the other replicas through the log, so this node asks them which ones they have applied. */
+  tick(): void {
+    const { turn, id } = this.#partition;
+    if (this.#byDot.size === 0 || turn.now.monoMs - this.#askedMs < askEveryMs) return;
+    this.#askedMs = turn.now.monoMs;
+    const replicas = this.#partition.replicas();
+    // The replicas may have changed, and callers may have left.
+    for (const write of this.#byDot.values()) this.#review(write, replicas);
+    const committed = [...this.#byDot.values()].filter(({ held }) => held?.released !== false);
+    for (const node of replicas.filter((one) => turn.connected.has(one))) {
+      const dots = committed.flatMap((write) => (isStoredAt(write, node) ? [] : [write.dot])).slice(0, dotsAskedMax);
+      if (dots.length > 0) turn.send(node, { kind: 'settledAsk', partition: id, dots });
+    }
+  }
+
+  #review(write: AwaitedWrite, replicas: readonly NodeId[]): void {
+    const count = replicas.filter((node) => isStoredAt(write, node)).length;
+    const isMet = ({ copies }: CopyWait): boolean => count > 0 && count >= Math.min(copies, replicas.length);
+    const met = write.waits.filter(isMet);
+    write.waits = write.waits.filter((wait) => !isMet(wait) && wait.isOpen());
+    if (write.waits.length === 0) {
+      this.#byDot.delete(dotToText(write.dot));
+      if (write.held !== null) this.pending.delete(write.held);
+    }
+    for (const { run } of met) run();
+  }
+}
+
+function isStoredAt({ held, confirmed }: AwaitedWrite, node: NodeId): boolean {
+  return confirmed.has(node) || held?.isHeldBy(node) === true;
+}

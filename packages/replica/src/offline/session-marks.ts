@@ -1,0 +1,89 @@
+import { hashText, replicaId, type ReplicaId } from '@skerry/base';
+import type { Positions } from '../state/regions/region-record.ts';
+import { meant, type Position } from '../state/slice.ts';
+import type { OfflineCore } from './core.ts';
+
+/*
+ * A replica can show values that are ahead of its log positions: its region has merged some pages of another region's state, or a read
+ * has repaired some of its keys. A session that reads there may have seen the later positions (I13), but the replica cannot report them
+ * as its own, because it lacks their other writes. It reports *marks* instead.
+ *
+ * Clients of all releases keep a map from origins to sequences, so a mark has that form. Its origin is the log's, with the high 16 bits
+ * changed by a *scope*: the region's life for merged pages, and the process for repairs. Within its scope, a mark is met as long as
+ * those values are there. Elsewhere it stands for the log position itself.
+ */
+
+type Replica = Pick<OfflineCore, 'state' | 'readAhead'>;
+
+const logBits = 2 ** 32;
+/** The mark with this origin holds the Raft index of the last merged page, because all pages can have the same positions. */
+const pages = replicaId(0);
+
+/** The positions that a session has seen after a read at this replica. */
+export function sessionPositions(replica: Replica): Position[] {
+  const { header } = replica.state;
+  const own = Array.from(header.origins, ([origin, { applied }]) => ({ origin, sequence: applied }));
+  if (header.ahead === undefined && replica.readAhead.positions.size === 0) return own;
+  const marks = scopesOf(replica).flatMap(({ scope, positions }) =>
+    [...positions].flatMap(([origin, sequence]) => {
+      const mark = { origin: inScope(origin, scope), sequence };
+      // A mark never stands alone, or `dropCoveredMarks` would take it for the log's position.
+      return origin === pages || header.origins.has(origin) ? [mark] : [mark, { origin, sequence: 0 }];
+    }),
+  );
+  return [...own, ...marks];
+}
+
+/** The log positions that this replica needs to serve a session. A mark of a log that it does not know remains, and is never reached. */
+export function neededPositions(replica: Replica, seen: readonly Position[]): readonly Position[] {
+  const { origins } = replica.state.header;
+  if (seen.every(({ origin }) => origins.has(origin))) return seen;
+  const scopes = scopesOf(replica);
+  return seen.flatMap((mark) => {
+    if (origins.has(mark.origin)) return [mark];
+    const known = scopes.flatMap(({ scope, positions }) => positions.get(inScope(mark.origin, scope)) ?? []);
+    if (known.some((sequence) => sequence >= mark.sequence)) return [];
+    // The order of pages matters only in a region that is still merging them.
+    if (isOfLog(mark.origin, pages)) return known.length === 0 ? [] : [mark];
+    const log = [...origins.keys()].find((origin) => isOfLog(mark.origin, origin));
+    return [log === undefined ? mark : { origin: log, sequence: mark.sequence }];
+  });
+}
+
+/** Deletes the marks from `known` once a replica reports positions that cover them all. Both hold positions as clients see them. */
+export function dropCoveredMarks(known: Map<ReplicaId, number>, reported: readonly Position[]): void {
+  if (reported.some(({ origin }) => isOfLog(origin, pages))) return;
+  const ranks = new Set(reported.map((one) => meant.rank(one)));
+  const absent = Array.from(known, ([origin, sequence]) => ({ origin, sequence })).filter(
+    (mark) => ranks.has(meant.rank(mark)) && !reported.some(({ origin }) => origin === mark.origin),
+  );
+  const isCovered = (mark: Position): boolean => {
+    const ofLog = reported.filter((one) => isOfLog(one.origin, mark.origin) && meant.rank(one) === meant.rank(mark));
+    return isOfLog(mark.origin, pages) || (ofLog.length > 0 && ofLog.every((one) => one.sequence >= mark.sequence));
+  };
+  if (absent.every(isCovered)) for (const { origin } of absent) known.delete(origin);
+}
+
+function scopesOf({ state, readAhead }: Replica): { readonly scope: number; readonly positions: Positions }[] {
+  const { header, regions } = state;
+  const merged = regions.unreached(header.ahead?.positions ?? new Map());
+  if (merged.size > 0) merged.set(pages, header.ahead?.index ?? 0);
+  return [
+    { scope: scopeOf(`${header.origin}`), positions: merged },
+    { scope: scopeOf(readAhead.name), positions: regions.unreached(readAhead.positions) },
+  ];
+}
+
+/** Never 0, so that a mark differs from its log's origin. */
+function scopeOf(name: string): number {
+  return 1 + (hashText(name) % 0xff_ff);
+}
+
+/** This function is its own inverse. */
+function inScope(origin: ReplicaId, scope: number): ReplicaId {
+  return replicaId((Math.floor(origin / logBits) ^ scope) * logBits + (origin % logBits));
+}
+
+function isOfLog(mark: ReplicaId, log: ReplicaId): boolean {
+  return mark % logBits === log % logBits;
+}

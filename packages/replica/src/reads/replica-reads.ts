@@ -1,0 +1,192 @@
+import type { Answer } from '@skerry/api';
+import type { NodeId, PartitionId } from '@skerry/base';
+import {
+  applyOperation,
+  compareStamps,
+  equalDots,
+  equalStamps,
+  mergeValues,
+  valueDigest,
+  valueStamp,
+  type Value,
+} from '@skerry/crdt';
+import type { Partition } from '../partition.ts';
+import { currentRelease, isFinalized } from '../state/cluster-version.ts';
+import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
+import { laterPositions } from '../state/values/tombstones.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { KeyCopy, PeerMessage } from '../turn/peer-message.ts';
+import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
+import type { Turn } from '../turn/turn.ts';
+import { timedOutRead } from '../writes/answers.ts';
+
+/** A read waits this long for the confirmations of its repairs, unless links are slow. */
+const repairMsMax = 100;
+
+export interface ReplicaReadParts {
+  readonly partitions: readonly Partition[];
+  readonly places: { isAway(partition: PartitionId): boolean };
+  readonly peerRequests: PeerRequests;
+  /** The positions that this node reports to sessions have changed. */
+  readonly onRepaired: () => void;
+}
+
+interface ReplicaRead {
+  readonly key: string;
+  readonly r: number;
+  readonly timeoutMs: number | null;
+  readonly asking: Asking;
+  readonly answerOf: (value: Value | null, partition: Partition) => Answer;
+}
+
+type View = Extract<PeerResponse, { kind: 'view' | 'replicaView' }>;
+
+/** The result of a read: the newest committed value, and the pending writes of all consulted nodes. */
+interface Newest {
+  readonly key: string;
+  readonly copy: KeyCopy;
+  readonly writes: readonly PendingWrite[];
+}
+
+/** Local reads with `r` above 1, which merge the views of several replicas and repair the stale ones before they respond. */
+export class ReplicaReads {
+  readonly #turn: Turn;
+  readonly #parts: ReplicaReadParts;
+
+  constructor(turn: Turn, parts: ReplicaReadParts) {
+    this.#turn = turn;
+    this.#parts = parts;
+  }
+
+  read({ id }: Partition, { key, r, timeoutMs, asking, answerOf }: ReplicaRead): void {
+    const { partitions, places, peerRequests } = this.#parts;
+    const turn = this.#turn;
+    // The object is replaced if this node leaves the group meanwhile.
+    const partition = (): Partition => partitions[id] as Partition;
+    // Only a hinted read is served without a replica here, and it consults the hint nodes.
+    const isHinted = places.isAway(id);
+    const counted = (): readonly NodeId[] =>
+      isHinted ? [turn.options.node, ...partition().keepers(r)] : partition().replicas();
+    const views = new Map<NodeId, View>();
+    let unrepaired: Set<NodeId> | null = null;
+    let answer: Answer = timedOutRead;
+    const finish = (): void => {
+      peerRequests.open.delete(ask);
+      asking.answer(answer);
+    };
+    const onRepaired = (node: NodeId): void => {
+      if (unrepaired?.delete(node) === true && unrepaired.size === 0) finish();
+    };
+    const review = (): void => {
+      const nodes = counted();
+      const count = nodes.filter((node) => node === turn.options.node || views.has(node)).length;
+      if (count === 0 || count < Math.min(r, nodes.length)) return;
+      const newest = newestOf(partition(), key, [...views.values()]);
+      answer = answerOf(mergedView(partition(), newest, [...views.values()]), partition());
+      const stale = isHinted ? [] : [...views].filter(([node, view]) => this.#sendRepair(node, view, newest));
+      unrepaired = new Set([turn.options.node, ...stale.map(([node]) => node)]);
+      this.#repair(partition(), newest);
+      const done = (): void => onRepaired(turn.options.node);
+      if (
+        partition()
+          .pending.ofKey(key)
+          .some(({ durable, origin }) => !durable && origin !== turn.options.node)
+      )
+        partition().pending.acknowledge({ kind: 'repairHeld', done });
+      else done();
+      if (unrepaired.size > 0) turn.at(turn.now.monoMs + Math.max(repairMsMax, 2 * turn.roundTrips.slowestMs), finish);
+    };
+    const onResponse = (from: NodeId, response: PeerResponse): void => {
+      if (response.kind === 'repaired') return onRepaired(from);
+      if ((response.kind !== 'view' && response.kind !== 'replicaView') || unrepaired !== null) return;
+      if (response.writes.length > 0) partition().promotions.receivePush(from, response.writes);
+      views.set(from, { ...response, partition: id, writes: response.writes.map(copyOfPending) });
+      review();
+    };
+    const ask = peerRequests.add({ onResponse });
+    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, finish);
+    peerRequests.repeat(ask, asking.isOpen, () => {
+      if (unrepaired === null) review();
+      for (const node of unrepaired === null ? counted() : [])
+        if (turn.connected.has(node) && !views.has(node)) turn.send(node, { kind: 'viewAsk', partition: id, ask, key });
+    });
+  }
+
+  receive(partition: Partition, from: NodeId, message: Extract<PeerMessage, { kind: 'viewAsk' | 'repair' }>): void {
+    const { ask, key } = message;
+    const { id, pending } = partition;
+    if (message.kind === 'repair') {
+      this.#repair(partition, message);
+      const done = (): void => this.#turn.send(from, { kind: 'repaired', partition: id, ask });
+      return pending.acknowledge({ kind: 'repairHeld', done });
+    }
+    const copy = copyOf(partition, key);
+    const view = { partition: id, ask, writes: pending.ofKey(key).filter(({ durable }) => durable) };
+    const isCurrent = (this.#turn.versions.releaseOf(from) ?? 0) >= currentRelease;
+    this.#turn.send(
+      from,
+      isCurrent ? { kind: 'replicaView', ...view, copy } : { kind: 'view', ...view, committed: copy.value },
+    );
+  }
+
+  /** Sends a peer what its view lacks. Returns true if the peer will confirm that. */
+  #sendRepair(node: NodeId, view: View, { key, copy, writes }: Newest): boolean {
+    const { partition } = view;
+    const missing = writes.filter((one) => !view.writes.some((theirs) => isSameWrite(one, theirs)));
+    if (missing.length > 0) this.#turn.send(node, { kind: 'push', partition, writes: missing });
+    if (view.kind === 'view' || (missing.length === 0 && !isNewer(key, copy, view.copy))) return false;
+    this.#turn.send(node, { kind: 'repair', partition, ask: view.ask, key, copy });
+    return true;
+  }
+
+  /** Sessions learn of a repaired value through marks, which a node of 0.3 would wait for in vain. */
+  #repair(partition: Partition, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
+    const { id, state, readAhead, clock } = partition;
+    if (this.#parts.places.isAway(id) || !isFinalized(this.#turn.versions.cluster)) return;
+    if (!state.owns(key) || !isNewer(key, copy, copyOf(partition, key))) return;
+    readAhead.note(key, copy);
+    // A later write at this node must replace the value (I6).
+    if (copy.value !== null) clock.observe(valueStamp(copy.value));
+    this.#parts.onRepaired();
+  }
+}
+
+function copyOf({ state, readAhead }: Partition, key: string): KeyCopy {
+  const positions = laterPositions(state.regions.positions(), state.regions.beyondPositions());
+  const own = { value: state.read(key)?.value ?? null, applied: state.applied, positions };
+  return readAhead.copyOf(key, state.applied) ?? own;
+}
+
+/** All replicas apply one log, so the highest index has the newest value. A merge would undo a delete whose tombstone was collected. */
+function newestOf(partition: Partition, key: string, views: readonly View[]): Newest {
+  let copy = copyOf(partition, key);
+  const writes: PendingWrite[] = partition.pending.ofKey(key).filter(({ durable }) => durable);
+  for (const view of views) {
+    if (view.kind === 'replicaView' && view.copy.applied > copy.applied) copy = view.copy;
+    for (const one of view.writes)
+      if (!partition.context.has(one.write.op.dot) && !writes.some((known) => isSameWrite(one, known)))
+        writes.push(one);
+  }
+  return { key, copy, writes: writes.sort((a, b) => compareStamps(a.write.op.stamp, b.write.op.stamp)) };
+}
+
+function mergedView({ state }: Partition, { copy, writes }: Newest, views: readonly View[]): Value | null {
+  let { value } = copy;
+  // A node of 0.3 does not report its index.
+  for (const view of views)
+    if (view.kind === 'view' && view.committed !== null)
+      value = value === null ? view.committed : mergeValues(value, view.committed).state;
+  for (const op of state.copies.distinct(writes, value)) value = applyOperation(value, op, state.header.context).state;
+  return value;
+}
+
+function isNewer(key: string, { value: a, applied }: KeyCopy, { value: b, applied: before }: KeyCopy): boolean {
+  if (applied <= before) return false;
+  if (a === null || b === null) return a !== b;
+  const [first, second] = [valueDigest(key, a), valueDigest(key, b)];
+  return first.high !== second.high || first.low !== second.low || !equalStamps(valueStamp(a), valueStamp(b));
+}
+
+function isSameWrite(a: PendingWrite, b: PendingWrite): boolean {
+  return equalDots(a.write.op.dot, b.write.op.dot);
+}
