@@ -136,7 +136,7 @@ export interface StalenessOptions {
 
 /** Options for reading a value of any type. */
 export interface ReadOptions extends ConsistencyOptions, CatchUpOptions, StalenessOptions {
-  /** The number of replicas to read and merge when `consistent` is false. The default is 1. */
+  /** The number of replicas to read, merge and repair when `consistent` is false. The default is 1; too many means all. */
   readonly r?: number;
 }
 
@@ -162,7 +162,7 @@ export interface TxnOptions extends CallOptions, MessageOptions {}
 
 /** Options for writing a value of any type. */
 export interface UpdateOptions extends ConsistencyOptions {
-  /** The number of replicas that must store a quorum-less write durably before it returns. The default is 1. */
+  /** The number of replicas that must store a quorum-less write durably before it returns. The default is 1; too many means all. */
   readonly w?: number;
 }
 

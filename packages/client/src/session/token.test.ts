@@ -1,3 +1,4 @@
+import { replicaId } from '@skerry/base';
 import type { SeenMessage } from '@skerry/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -169,4 +170,21 @@ describe('what a session has seen', () => {
     expect(token.missing(0, near)).toEqual([]);
     expect(near.stuck.has(0)).toBe(false);
   });
+});
+
+it('a position that a node has confirmed without reporting it is not requested again on that connection', () => {
+  const told = (origin: number): NodeSeen => {
+    const node = new NodeSeen();
+    const positions = [{ origin: replicaId(origin), sequence: 9 }];
+    const promoted = { replica: replicaId(1), sequence: 0 };
+    node.take({ kind: 'seen', partitions: [{ partition: 0, positions, promoted }] });
+    return node;
+  };
+  const token = new SessionToken();
+  token.fold(0, told(0x7_0000_000a));
+  const node = told(0xa);
+  const missing = token.missing(0, node);
+  expect(missing).toHaveLength(1);
+  node.confirm(0, missing[0]!);
+  expect(token.missing(0, node)).toEqual([]);
 });

@@ -20,6 +20,8 @@ interface NodePartition {
   promoted: Dot;
   /** Writes of other nodes that this one has shown to have. */
   readonly confirmed: Set<string>;
+  /** Positions that it has shown to have without reporting them: the marks of a state that was ahead of its logs. */
+  readonly confirmedPositions: Map<ReplicaId, number>;
   /** Answers that rest on this have been handed out. */
   folded: boolean;
   /** The version of the session's part that was found to be covered. */
@@ -44,6 +46,7 @@ export class NodeSeen {
         positions: new Map(positions.map(({ origin, sequence }) => [origin, sequence])),
         promoted,
         confirmed: known?.confirmed ?? new Set(),
+        confirmedPositions: known?.confirmedPositions ?? new Map(),
         folded: false,
         coveredVersion: known?.coveredVersion ?? -1,
       });
@@ -62,8 +65,11 @@ export class NodeSeen {
   }
 
   /** The node has responded to a read that waited for these writes, without `behind`. */
-  confirm(partition: number, { dots }: Causality): void {
-    for (const dot of dots) this.partitions.get(partition)?.confirmed.add(dotToText(dot));
+  confirm(partition: number, { positions, dots }: Causality): void {
+    const part = this.partitions.get(partition);
+    for (const dot of dots) part?.confirmed.add(dotToText(dot));
+    for (const { origin, sequence } of positions)
+      if (part?.positions.has(origin) === false) part.confirmedPositions.set(origin, sequence);
   }
 }
 
@@ -214,7 +220,7 @@ export class SessionToken {
 function missingIn({ positions, dots }: SessionPartition, seen: NodePartition | undefined): Causality {
   return {
     positions: [...positions].flatMap(([origin, sequence]) =>
-      (seen?.positions.get(origin) ?? 0) < sequence ? { origin, sequence } : [],
+      (seen?.positions.get(origin) ?? seen?.confirmedPositions.get(origin) ?? 0) < sequence ? { origin, sequence } : [],
     ),
     dots: dots.filter((dot) => dot.replica !== seen?.promoted.replica && seen?.confirmed.has(dotToText(dot)) !== true),
   };
