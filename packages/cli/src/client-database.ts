@@ -175,6 +175,7 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
 /** A consistent delete looks and deletes in one step, so that what it says of the key was so at that moment. */
 async function deleteKey(client: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
   if (!options.consistent) return keyResult(await client.delete(key, options));
+  if ((options.regions ?? 1) !== 1) return deleteInRegions(client, key, options);
   const { valid, timeout, outcome, succeeded, ticket, region, replicatedTo } = await client.txn(
     { if: [{ key, version: null }], else: [{ delete: key }] },
     options,
@@ -190,6 +191,17 @@ async function deleteKey(client: Client, key: string, options: WriteOptions): Pr
     ...(replicatedTo && { replicatedTo }),
     ...(outcome === 'applied' ? { existed: !succeeded } : {}),
   };
+}
+
+/** A transaction would wait for other regions before it deletes. The looks precede the delete's two steps, and only set `existed`. */
+async function deleteInRegions(client: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
+  const exists = async (call: WriteOptions): Promise<boolean> => {
+    const { valid, succeeded } = await client.txn({ if: [{ key, version: null }] }, call);
+    return valid && !succeeded;
+  };
+  const isHere = await exists({ ...options, regions: 1 });
+  const [existed, response] = await Promise.all([isHere || exists(options), client.delete(key, options)]);
+  return { ...keyResult(response), ...((existed || response.valid) && response.outcome === 'applied' && { existed }) };
 }
 
 function keyResult(response: Response<string | Uint8Array>): KeyResult {

@@ -9,8 +9,12 @@ import { shownBy } from './scope.ts';
 
 type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }>;
 
-/** `waitOnly`: the receiver runs only the wait stage, and responds with an empty key response that may say `behind`. */
-export type SubRequest = ClientRequest & { readonly waitOnly?: true };
+export type SubRequest = ClientRequest & {
+  /** The receiver runs only the wait stage, and responds with an empty key response that may say `behind`. */
+  readonly waitOnly?: true;
+  /** The removal has been applied, and is repeated for the writes of other regions. Only a finalized node sends this. */
+  readonly isSecondStep?: true;
+};
 
 /** The part of a request that one node serves. */
 export interface Assignment {

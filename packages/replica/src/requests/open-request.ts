@@ -16,6 +16,8 @@ export interface RegionCall {
   /** As the client sent it. */
   readonly operation: ClientRequest['operation'];
   readonly regions: RegionCount;
+  /** The response to the first step of a removal, once that is applied. */
+  readonly firstStep?: Answer;
 }
 
 /** The node's one record of a request, from its arrival to its response. */

@@ -1,13 +1,16 @@
-import type { RegionId } from '@skerry/base';
+import { assertPresent, type RegionId } from '@skerry/base';
 import { ticketText, type Answer, type ClientRequest, type RegionCount } from '@skerry/api';
 import { consistentKeysOf } from '../placement/scope.ts';
+import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
+import { isFinalized } from '../state/cluster-version.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
 import type { Effects } from '../turn/replica-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
 import type { Turn } from '../turn/turn.ts';
 import { type Refusal } from '../turn/validate.ts';
 import { timedOutRead, writeAnswer } from '../writes/answers.ts';
+import { isRemoval } from '../writes/second-step.ts';
 import { majorityOf } from '../voters/agreement.ts';
 import type { RegionWait, Rounds } from '../voters/rounds.ts';
 import type { VoterView } from '../voters/voter-view.ts';
@@ -20,8 +23,8 @@ interface RegionStageParts {
   readonly rounds: Rounds;
   /** Replaces the request in the node's table by one that waits for other regions. */
   readonly park: (open: OpenRequest) => OpenRequest;
-  /** Passes a request on to the route stage. */
-  readonly proceed: (open: OpenRequest) => void;
+  /** Passes a request on to the route stage, in its own form or as `request`. */
+  readonly proceed: (open: OpenRequest, request?: SubRequest) => void;
 }
 
 /**
@@ -29,6 +32,8 @@ interface RegionStageParts {
  * its pending writes included.
  */
 const barrier = { kind: 'list', prefix: '', after: '\u{10ffff}', limit: 1, consistent: true, keysOnly: true } as const;
+
+const repeatStepMs = 50;
 
 const noneParked: Effects['parked'] = [];
 
@@ -43,7 +48,10 @@ export function regionCallOf(given: ClientRequest): { request: ClientRequest; ca
   };
 }
 
-/** The stage in which a request waits for other regions: a read before it is served, and a write afterwards (I19). */
+/**
+ * The stage in which a request waits for other regions (I19): a read before it is served, and a write afterwards. A removal is served,
+ * waits like a read, is served again for the writes that have arrived, and then waits like a write.
+ */
 export class RegionStage {
   readonly #turn: Turn;
   readonly #parts: RegionStageParts;
@@ -74,31 +82,98 @@ export class RegionStage {
     if (call.regions === 1 || !readsFirst(call.operation)) return false;
     const parked = this.#parts.park(open);
     this.#wait(parked, call, { kind: 'read', onDone: () => this.#parts.proceed(parked) });
+    this.#parked.push({ handle: open.handle, isServed: false });
     this.#atDeadline(parked, () => this.#unserved(parked.request));
     return true;
   }
 
   /** Takes the response of the serve stage. Returns the final response, or null if the request now waits for other regions. */
   served(open: OpenRequest, call: RegionCall, given: Answer): Answer | null {
+    if (call.firstStep !== undefined) return this.#secondStepServed(open, call, given);
     const isBarrier = call.operation.kind === 'replicated' && given.kind === 'list';
     if (isBarrier && (given.timeout || (given.behind === true && needsSession(open.request))))
       return { kind: 'replicated', replicatedTo: [], timeout: true };
     const answer: Answer = isBarrier ? { kind: 'replicated', replicatedTo: [], timeout: false } : given;
     const kind = replicationOf(call.operation, answer);
     if (kind === null) return answer;
-    const own = this.#turn.options.region;
-    if (call.regions === 1) return withRegions(answer, [own], false);
+    if (call.regions === 1) return withRegions(answer, [this.#turn.options.region], false);
     const parked = this.#parts.park(open);
-    const onDone: RegionWait['onDone'] = (regions) => parked.answer(withRegions(answer, regions, false));
-    const wait = this.#wait(parked, call, { kind, onDone });
-    this.#atDeadline(parked, () =>
-      withRegions(answer, [...new Set([own, ...this.#parts.rounds.confirmed(wait)])].sort(), true),
-    );
+    this.#parked.push({ handle: open.handle, isServed: true });
+    if (isRemoval(call.operation) && this.#mayTakeSecondStep) this.#awaitRemoteWrites(parked, call, answer);
+    else this.#replicate(parked, call, { kind, answer });
     return null;
   }
 
   takeParked(): Effects['parked'] {
     return this.#parked.length === 0 ? noneParked : this.#parked.splice(0);
+  }
+
+  /** A new cluster is finalized within moments. An upgraded one removes as 0.3 does until an operator finalizes it. */
+  get #mayTakeSecondStep(): boolean {
+    const { cluster, lineage } = this.#turn.versions;
+    return isFinalized(cluster) || lineage !== 'upgraded';
+  }
+
+  #awaitRemoteWrites(parked: OpenRequest, call: RegionCall, answer: Answer): void {
+    const confirmed = this.#followFirstStep(parked, call);
+    parked.regionCall = { ...call, firstStep: answer };
+    this.#wait(parked, call, { kind: 'read', onDone: () => this.#beginSecondStep(parked, call, answer) });
+    this.#atDeadline(parked, () => this.#timedOut(answer, confirmed()));
+  }
+
+  /** Collects the regions that have a removal's first step, for the response at the deadline. */
+  #followFirstStep(parked: OpenRequest, call: RegionCall): () => readonly RegionId[] {
+    if (parked.request.timeoutMs === null) return () => [];
+    const { rounds } = this.#parts;
+    const keys = [...consistentKeysOf(call.operation)];
+    const wait: RegionWait = {
+      kind: 'write',
+      keys,
+      quorum: () => Infinity,
+      isOpen: () => parked.open,
+      onDone: () => {},
+    };
+    rounds.begin(wait);
+    return () => rounds.confirmed(wait);
+  }
+
+  #beginSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
+    if (!parked.open) return;
+    const { after: _, ...request } = parked.request;
+    if (isFinalized(this.#turn.versions.cluster)) this.#parts.proceed(parked, { ...request, isSecondStep: true });
+    else if (this.#mayTakeSecondStep) this.#repeatSecondStep(parked, call, answer);
+    else this.#replicate(parked, call, { kind: 'everything', answer });
+  }
+
+  #repeatSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
+    this.#turn.at(this.#turn.now.monoMs + repeatStepMs, () => this.#beginSecondStep(parked, call, answer));
+  }
+
+  /** The first step cannot be undone, so a second step that fails is repeated until the deadline. */
+  #secondStepServed(open: OpenRequest, call: RegionCall, given: Answer): null {
+    const answer = assertPresent(call.firstStep, 'a second step follows a first');
+    const parked = this.#parts.park(open);
+    if (given.kind === 'key' && given.outcome === 'applied')
+      this.#replicate(parked, call, { kind: 'everything', answer });
+    else {
+      this.#repeatSecondStep(parked, call, answer);
+      this.#atDeadline(parked, () => this.#timedOut(answer, []));
+    }
+    return null;
+  }
+
+  #replicate(
+    parked: OpenRequest,
+    call: RegionCall,
+    { kind, answer }: { readonly kind: RoundPurpose; readonly answer: Answer },
+  ): void {
+    const onDone: RegionWait['onDone'] = (regions) => parked.answer(withRegions(answer, regions, false));
+    const wait = this.#wait(parked, call, { kind, onDone });
+    this.#atDeadline(parked, () => this.#timedOut(answer, this.#parts.rounds.confirmed(wait)));
+  }
+
+  #timedOut(answer: Answer, confirmed: readonly RegionId[]): Answer {
+    return withRegions(answer, [...new Set([this.#turn.options.region, ...confirmed])].sort(), true);
   }
 
   #wait(open: OpenRequest, call: RegionCall, { kind, onDone }: Pick<RegionWait, 'kind' | 'onDone'>): RegionWait {
@@ -111,7 +186,6 @@ export class RegionStage {
       onDone,
     };
     this.#parts.rounds.begin(wait);
-    this.#parked.push({ handle: open.handle, isServed: kind !== 'read' });
     return wait;
   }
 
@@ -160,14 +234,21 @@ function readsFirst(operation: Operation): boolean {
   return operation.change.type === 'boundedCounter' && operation.change.action === 'take';
 }
 
-/** What must reach other regions before the response leaves; null: nothing was written. */
+/**
+ * What must reach other regions before the response leaves; null: nothing was written. A removal writes nothing for a value that a third
+ * region has already removed, so it waits for that region's log too.
+ */
 function replicationOf(operation: Operation, answer: Answer): RoundPurpose | null {
   switch (answer.kind) {
     case 'key':
-      return answer.outcome === 'applied' ? 'write' : null;
+      if (answer.outcome !== 'applied') return null;
+      return isRemoval(operation) || (operation.kind === 'swap' && operation.newValue === null)
+        ? 'everything'
+        : 'write';
     case 'txn': {
       if (operation.kind !== 'txn' || answer.outcome !== 'applied') return null;
       const branch = answer.succeeded ? operation.then : operation.otherwise;
+      if (branch.some(({ kind }) => kind === 'delete')) return 'everything';
       return branch.some(({ kind }) => kind !== 'get') ? 'transaction' : null;
     }
     case 'receipt':

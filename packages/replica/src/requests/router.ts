@@ -76,7 +76,7 @@ export class RequestRouter {
       view: parts.voters.view,
       rounds: parts.voters.rounds,
       park: (open) => this.#park(open),
-      proceed: (open) => this.#route(this.#successorOf(open)),
+      proceed: (open, request) => this.#route(this.#successorOf(open, request)),
     });
     this.#waitStage = new WaitStage(turn, { partitions, places, forwarder, keyReads, proceed });
     this.#serveStage = new ServeStage(turn, parts, (asking) => this.#historyStatus(asking));
@@ -161,9 +161,9 @@ export class RequestRouter {
   }
 
   /** Closes the request, and returns a new record with its remaining time. Late callbacks of the earlier stages then have no effect. */
-  #successorOf(open: OpenRequest): OpenRequest {
+  #successorOf(open: OpenRequest, given: SubRequest = open.request): OpenRequest {
     this.#close(open);
-    const request = shortened(open.request, this.#turn.now.monoMs - open.sinceMs);
+    const request = shortened(given, this.#turn.now.monoMs - open.sinceMs);
     const next = new OpenRequest(this.#table, open.handle, request, null);
     next.regionCall = open.regionCall;
     return next;

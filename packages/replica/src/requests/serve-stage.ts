@@ -37,6 +37,7 @@ import { errorAnswer, isOfOtherWrite, reusedId, withSubject, writeAnswer } from 
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimit } from '../writes/limited.ts';
+import { isRemoval, submitSecondStep } from '../writes/second-step.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteEnd } from '../writes/waiting-writes.ts';
 import { idAtVersion } from './failed-condition.ts';
@@ -242,6 +243,10 @@ export class ServeStage {
     const partition = this.#servingKey(open, assertPresent(keys[0], 'a write names a key'));
     const full = id.idempotency === undefined || id.retry ? null : this.#refusalOfNewKey(partition, id.idempotency);
     if (full !== null) return full;
+    if (open.request.isSecondStep === true && isRemoval(operation)) {
+      submitSecondStep(partition, { operation, id, timeoutMs, asker: open });
+      return null;
+    }
     if (isLocalWrite(operation)) {
       this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, asking: open.asking() });
       return null;

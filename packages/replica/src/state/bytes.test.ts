@@ -308,6 +308,14 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   voterRecord: [{ kind: 'voterRecord', record: { ...noVoterRecord, origin: replicaId(21), promised: 3 } }],
   compared: [{ kind: 'compared', region: r2, index: 7 }],
   aheadShared: [{ kind: 'aheadShared', index: 7 }],
+  removeRemote: [
+    {
+      kind: 'removeRemote',
+      id,
+      key: 'k',
+      ops: [{ dot: dot(3), stamp: stamp(1), body: { type: 'flag', action: 'disable', observed: [dot(2)] } }],
+    },
+  ],
 };
 
 const results: readonly CommandResult[] = [

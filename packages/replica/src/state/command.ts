@@ -12,6 +12,7 @@ import { placement, type PlacementCommand } from './commands/placement.ts';
 import { programs, type ProgramCommand } from './commands/program.ts';
 import { promotions, type PromoteCommand } from './commands/promote.ts';
 import { regions, type RegionCommand } from './commands/regions.ts';
+import { remoteRemovals, type RemoveRemoteCommand } from './commands/remove-remote.ts';
 import { spanning, type SpanningCommand } from './commands/spanning.ts';
 import { splits, type SplitCommand } from './commands/split.ts';
 import { transactions, type TxnCommand } from './commands/txn.ts';
@@ -26,6 +27,7 @@ export type { CommandId } from './command-id.ts';
 /** Writes of clients, which take effect once. */
 export type AnsweredCommand =
   | WriteCommand
+  | RemoveRemoteCommand
   | TxnCommand
   | ProgramCommand
   | LeaseCommand
@@ -49,6 +51,7 @@ export type Command = AnsweredCommand | ChangingCommand;
 
 const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
   ...writes,
+  ...remoteRemovals,
   ...transactions,
   ...programs,
   ...leases,

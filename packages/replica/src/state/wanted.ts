@@ -26,6 +26,7 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
     case 'delete':
     case 'update':
     case 'purge':
+    case 'removeRemote':
       return named(command, { writes: [command.key], reads: [] });
     case 'txn':
       return named(command, touchOfTxn(command));

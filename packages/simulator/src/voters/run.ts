@@ -12,6 +12,7 @@ import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { GlobalLocks } from './global-locks.ts';
 import { Operator } from './operator.ts';
+import { ReplicatedRemovals } from './replicated-removals.ts';
 import { ReplicatedWrites } from './replicated-writes.ts';
 
 /** How long the healed regions may take to count each other again. */
@@ -32,6 +33,7 @@ export class VotersRun {
   readonly #random: SeededRandom;
   readonly #doors: Doors;
   readonly #writes: ReplicatedWrites;
+  readonly #removals: ReplicatedRemovals;
   readonly #locks: GlobalLocks;
   readonly #callers: Caller[] = [];
   readonly #violations: RunViolation[] = [];
@@ -46,10 +48,11 @@ export class VotersRun {
     const isStable = plan.outages + plan.losses === 0 && plan.founders === system.worlds.length;
     this.#locks = new GlobalLocks(system, this.#doors, regionRandom(system.plan.seed, 30));
     this.#writes = new ReplicatedWrites(system, { isStable });
+    this.#removals = new ReplicatedRemovals(system);
   }
 
   get violations(): RunViolation[] {
-    return [...this.#writes.violations, ...this.#locks.violations, ...this.#violations];
+    return [...this.#writes.violations, ...this.#removals.violations, ...this.#locks.violations, ...this.#violations];
   }
 
   async run(): Promise<void> {
@@ -76,6 +79,7 @@ export class VotersRun {
     if (problem !== null && operator.mayHaveLostMajority) {
       system.sometimes.saw('voters forced');
       this.#writes.forget();
+      this.#removals.forget();
       this.#locks.forget();
       operator.force(system.worlds[0] as World);
       problem = await this.#recover(recoveryMsMax);
@@ -97,14 +101,14 @@ export class VotersRun {
     const random = this.#random.fork();
     const { db, process } = await this.#connect(world, random);
     // Several calls are open at once, so that they share rounds.
-    const loop = async (): Promise<void> => {
+    const loop = async (workload: ReplicatedWrites | ReplicatedRemovals): Promise<void> => {
       while (!this.#isStopped) {
         await process.sleep(randomInt(random, 1, this.#system.plan.thinkMsMax));
         this.callCount++;
-        await this.#writes.step(db, random).catch(ignoreRejected);
+        await workload.step(db, random).catch(ignoreRejected);
       }
     };
-    await Promise.all([loop(), loop()]);
+    await Promise.all([loop(this.#writes), loop(this.#writes), loop(this.#removals)]);
   }
 
   async #connect(world: World, random: SeededRandom): Promise<Caller> {
@@ -134,9 +138,9 @@ export class VotersRun {
       if (voters.voters.filter(({ counts }) => counts).length < worlds.length || !voters.mayVote)
         return `${db.home} has the voters ${JSON.stringify(voters)}`;
       if (voters.version > 1) sometimes.saw('voters changed');
-      return (await this.#writes.readAll(db, { ...call, regions: 'majority' }))
-        ? null
-        : `a read in ${db.home} times out`;
+      const majority = { ...call, regions: 'majority' } as const;
+      const isRead = (await this.#writes.readAll(db, majority)) && (await this.#removals.readAll(db, majority));
+      return isRead ? null : `a read in ${db.home} times out`;
     };
     const recover = async (caller: Caller): Promise<void> => {
       for (; queue.nowMs < endMs; await caller.process.sleep(lookEveryMs)) {

@@ -162,7 +162,7 @@ export class Values {
     const value = this.read(key)?.value ?? null;
     const type = valueType(value);
     return (
-      (type === null || type === request.type) && isRefused(value, request, { dot: this.#nextDot(), home: this.#home })
+      (type === null || type === request.type) && isRefused(value, request, { dot: this.nextDot(), home: this.#home })
     );
   }
 
@@ -195,7 +195,7 @@ export class Values {
     let op: Operation | null;
     try {
       op = prepareOperation(current?.value ?? null, request, {
-        dot: this.#nextDot(),
+        dot: this.nextDot(),
         stamp,
         limits: promised === null ? this.#limits : { ...this.#limits, valueBytesMax: Number.MAX_SAFE_INTEGER },
         home: this.#home,
@@ -210,6 +210,13 @@ export class Values {
     const isLeased = request.type === 'register' && this.#endsWithLease(lease, current);
     this.own.add(key, op, isLeased);
     return { kind: 'applied', stamp: valueStamp(this.#apply(key, op, { current, lease, isLeased }).value) };
+  }
+
+  /** A consistent write whose operation is already prepared, with {@link nextDot}. */
+  writePrepared(key: string, op: Operation): void {
+    this.#parts.header.lastDot++;
+    this.own.add(key, op);
+    this.#apply(key, op, { current: this.read(key) });
   }
 
   /** True if a lease will delete the register that is written. Before the finalization, its timestamp shows that instead. */
@@ -313,7 +320,7 @@ export class Values {
     if (request !== null) this.write(key, request, null);
   }
 
-  #nextDot(): Dot {
+  nextDot(): Dot {
     const { origin, lastDot } = this.#parts.header;
     return { replica: origin, sequence: lastDot + 1 };
   }

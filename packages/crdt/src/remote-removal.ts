@@ -1,0 +1,134 @@
+import { equalBytes, replicaId, unreachable, type ReplicaId } from '@skerry/base';
+import { CausalContext } from './context.ts';
+import { sortedEntries } from './dot-store.ts';
+import { equalDots, type Dot } from './dot.ts';
+import type { Operation, OperationBody } from './operation.ts';
+import type { WriteRequest } from './prepare.ts';
+import { stampAfter, stampZero, type Stamp } from './stamp.ts';
+import type { CounterState } from './types/counter/counter.ts';
+import { isReset, type IncrementSet } from './types/counter/increments.ts';
+import type { ObservedIncrements } from './types/counter/observed.ts';
+import type { DocumentState } from './types/document.ts';
+import { describe, type DeletedPart, type Part } from './types/registry.ts';
+import { isLiving, valueStamp, visiblePart, type Value } from './value.ts';
+
+export interface Remover {
+  /** The dot of the operations. The caller replaces it with one dot for each. */
+  readonly dot: Dot;
+  /** True for a write that must stay. */
+  readonly isLocal: (dot: Dot) => boolean;
+}
+
+type IsLocal = Remover['isLocal'];
+
+/**
+ * The operations that repeat a delete, `remove`, `disable` or `reset` for the remote writes in `value` only. They name what they remove,
+ * and have the lowest timestamp after the value's. A write that `value` lacks therefore survives them, however late they are applied.
+ */
+export function prepareRemoteRemoval(value: Value, request: WriteRequest, { dot, isLocal }: Remover): Operation[] {
+  const stamp = stampAfter(valueStamp(value), 0, replicaId(0));
+  if (request.type !== 'delete') {
+    const body = removalIn(visiblePart(value), request, isLocal);
+    return body === null ? [] : [{ dot, stamp, body }];
+  }
+  const living = value.parts.filter(isLiving);
+  const deleteOf = (parts: readonly Part[], at: Stamp): Operation[] => {
+    const deleted = parts.flatMap((part) => remoteIn(part, isLocal) ?? []);
+    return deleted.length === 0 ? [] : [{ dot, stamp: at, body: { type: 'delete', parts: deleted } }];
+  };
+  // A later timestamp would also delete a local share of a bounded counter, and local increments that add up to 0.
+  const counters = living.filter(
+    (part) => (part.type === 'counter' || part.type === 'boundedCounter') && hasLocalWrite(part, isLocal),
+  );
+  const others = living.filter((part) => !counters.includes(part));
+  return [...deleteOf(others, stamp), ...deleteOf(counters, stampZero)];
+}
+
+function removalIn(part: Part | null, request: WriteRequest, isLocal: IsLocal): OperationBody | null {
+  if (part?.type !== request.type) return null;
+  if (part.type === 'counter') {
+    const observed = remoteIncrements(part, isLocal);
+    return observed.size === 0 ? null : { type: 'counter', action: 'reset', observed };
+  }
+  if (part.type === 'flag') {
+    const observed = remoteDots(sortedEntries(part.writes), isLocal);
+    return observed.length === 0 ? null : { type: 'flag', action: 'disable', observed };
+  }
+  if (part.type !== 'set' || request.type !== 'set') return null;
+  const adds = sortedEntries(part.writes).filter(({ payload }) => equalBytes(payload, request.element));
+  const observed = remoteDots(adds, isLocal);
+  return observed.length === 0 ? null : { type: 'set', action: 'remove', observed };
+}
+
+/** What a delete of a living part's remote writes names; null if it has none. */
+function remoteIn(part: Part, isLocal: IsLocal): DeletedPart | null {
+  if (!hasLocalWrite(part, isLocal)) return describe(part).observe(part);
+  switch (part.type) {
+    case 'register':
+      return null;
+    case 'counter': {
+      const observed = remoteIncrements(part, isLocal);
+      return observed.size === 0 ? null : { type: 'counter', observed };
+    }
+    case 'document':
+      return remoteGenerations(part, isLocal);
+    case 'set':
+    case 'flag':
+    case 'multiRegister':
+    case 'boundedCounter': {
+      const observed = remoteDots(sortedEntries<unknown>(part.writes), isLocal);
+      return observed.length === 0 ? null : { type: part.type, observed };
+    }
+    default:
+      return unreachable(part);
+  }
+}
+
+function hasLocalWrite(part: Part, isLocal: IsLocal): boolean {
+  if (part.type === 'counter') return generationsIn(part, isLocal).some((generation) => generation.isLocal);
+  // A region opens an empty account by itself when another region's account arrives.
+  if (part.type === 'boundedCounter')
+    return sortedEntries(part.writes).some(({ dot, payload }) => payload.account.left > 0n && isLocal(dot));
+  return describe(part).dots(part).some(isLocal);
+}
+
+function remoteDots(entries: readonly { readonly dot: Dot }[], isLocal: IsLocal): Dot[] {
+  return entries.map(({ dot }) => dot).filter((dot) => !isLocal(dot));
+}
+
+interface CountingGeneration {
+  readonly replica: ReplicaId;
+  readonly name: number;
+  readonly seen: IncrementSet;
+  readonly isLocal: boolean;
+}
+
+/** The generations of a counter that are not reset. */
+function generationsIn({ entries }: CounterState, isLocal: IsLocal): CountingGeneration[] {
+  return [...entries].flatMap(([replica, { generations }]) =>
+    [...generations].flatMap(([name, generation]) => {
+      if (isReset(generation)) return [];
+      const { seen } = generation;
+      const sequences = [name, seen.prefix.upTo, ...seen.beyond.keys()];
+      return { replica, name, seen, isLocal: sequences.some((sequence) => isLocal({ replica, sequence })) };
+    }),
+  );
+}
+
+function remoteIncrements(state: CounterState, isLocal: IsLocal): ObservedIncrements {
+  const observed = new Map<ReplicaId, Map<number, IncrementSet>>();
+  for (const { replica, name, seen } of generationsIn(state, isLocal).filter((one) => !one.isLocal))
+    observed.set(replica, new Map(observed.get(replica)).set(name, seen));
+  return observed;
+}
+
+/** A local change cannot exist without the generations that it builds on, so those stay. */
+function remoteGenerations({ writes }: DocumentState, isLocal: IsLocal): DeletedPart | null {
+  const chunks = sortedEntries(writes);
+  const needed = chunks.flatMap(({ dot, payload }) => (isLocal(dot) ? payload.generations : []));
+  const isNeeded = (generation: Dot): boolean => needed.some((one) => equalDots(one, generation));
+  const ended = chunks.flatMap(({ payload }) => payload.generations.filter((one) => !isNeeded(one)));
+  const observed = chunks.filter(({ payload }) => !payload.generations.every(isNeeded)).map(({ dot }) => dot);
+  const generations = CausalContext.of(ended).dots(Number.POSITIVE_INFINITY) ?? [];
+  return observed.length === 0 ? null : { type: 'document', observed, generations };
+}

@@ -1,0 +1,64 @@
+import type { ClientRequest, WriteId } from '@skerry/api';
+import { prepareRemoteRemoval } from '@skerry/crdt';
+import type { Partition } from '../partition.ts';
+import { isFinalized } from '../state/cluster-version.ts';
+import type { AnsweredCommand, CommandId } from '../state/command.ts';
+import { isLocalWrite } from '../state/commands/remove-remote.ts';
+import { valueAt } from '../state/machine.ts';
+import { updateRequestOf } from '../state/values/write-request.ts';
+import { tell, type Asker } from './waiting-writes.ts';
+
+type Operation = ClientRequest['operation'];
+export type Removal = Extract<Operation, { kind: 'delete' | 'update' | 'purge' }>;
+
+interface SecondStep {
+  readonly operation: Removal;
+  /** The ID of the first step. */
+  readonly id: WriteId & CommandId;
+  readonly timeoutMs: number | null;
+  readonly asker: Asker;
+}
+
+/** True for the writes that remove only what their region has seen. */
+export function isRemoval(operation: Operation): operation is Removal {
+  if (operation.kind !== 'update') return operation.kind === 'delete' || operation.kind === 'purge';
+  return 'action' in operation.change && ['remove', 'disable', 'reset'].includes(operation.change.action);
+}
+
+/**
+ * Repeats a removal for the writes that have arrived from other regions since its first step (I19). The command names these writes, so
+ * it removes no later write even if it commits after the deadline. The caller repeats a step that is not applied.
+ */
+export function submitSecondStep(partition: Partition, step: SecondStep): void {
+  const { turn, writes } = partition;
+  const { timeoutMs, asker } = step;
+  const untilMs = turn.now.monoMs + (timeoutMs ?? Infinity);
+  let isSubmitted = false;
+  const serve = (): void => {
+    if (!isFinalized(partition.state.header.clusterVersion)) return tell(asker, { kind: 'notApplied' });
+    const command = commandOf(partition, step);
+    if (command === null) return tell(asker, { kind: 'applied', stamp: null });
+    isSubmitted = true;
+    const leftMs = timeoutMs === null ? null : Math.max(0, untilMs - turn.now.monoMs);
+    writes.submit({ command, keys: [], retry: false, timeoutMs: leftMs, asker });
+  };
+  partition.linearize({ isOpen: () => asker.open, serve });
+  if (timeoutMs === null) return;
+  turn.at(untilMs, () => {
+    if (!isSubmitted) tell(asker, { kind: 'timedOut' });
+  });
+}
+
+/** Null if there is nothing to remove or to record. */
+function commandOf({ state, writes }: Partition, { operation, id: first }: SecondStep): AnsweredCommand | null {
+  const { key } = operation;
+  // The step has a record of its own, so that a retry of a completed call does not remove what was written since.
+  const idempotency = first.idempotency && { ...first.idempotency, name: `${first.idempotency.name}+` };
+  const nextId = (): CommandId => ({ ...writes.ownIds.next(), idempotency, note: first.note });
+  if (operation.kind === 'purge') return { kind: 'purge', id: nextId(), key };
+  const value = valueAt(state, key);
+  const request = operation.kind === 'update' ? updateRequestOf(operation.change) : ({ type: 'delete' } as const);
+  const remover = { dot: state.values.nextDot(), isLocal: isLocalWrite.bind(null, state) };
+  const ops = value === null || request === null ? [] : prepareRemoteRemoval(value, request, remover);
+  return ops.length === 0 && idempotency === undefined ? null : { kind: 'removeRemote', id: nextId(), key, ops };
+}
