@@ -7,6 +7,7 @@ import { WebSocketServer } from 'ws';
 import { metricsOf, newCounters, type LinkCounters } from './counters.ts';
 import { frameHeaderBytes } from './framing.ts';
 import {
+  establishedHeader,
   helloHeader,
   linkProtocolVersion,
   readHello,
@@ -81,7 +82,7 @@ export class DirectLink implements RegionLink {
 
   setRegions(regions: readonly RegionContacts[]): void {
     if (this.#closed !== null) return;
-    const named = new Map(regions.map(({ region, urls }) => [region, urls]));
+    const named = new Map(regions.map((contacts) => [contacts.region, contacts]));
     named.delete(this.#options.region);
     for (const [region, remote] of this.#regions) {
       if (named.has(region)) continue;
@@ -89,7 +90,7 @@ export class DirectLink implements RegionLink {
       void remote.close('UNKNOWN_REGION', `region ${region} is no longer known`);
       this.#tellSoon();
     }
-    for (const [region, urls] of named) this.#remote(region).setContacts(urls);
+    for (const [region, contacts] of named) this.#remote(region).setContacts(contacts);
   }
 
   /** An upgrade that came to the peer listener for {@link linkPath}. */
@@ -201,6 +202,8 @@ export class DirectLink implements RegionLink {
     if (wanted !== own.region || hello.region === own.region)
       return { code: 'WRONG_REGION', detail: `the address belongs to region ${own.region}` };
     const remote = this.#regions.get(hello.region);
+    if (remote === undefined && headers[establishedHeader] !== undefined && !this.#cut.has(hello.region))
+      this.#options.events.rememberedBy(hello.region);
     if (remote === undefined)
       return {
         code: 'UNKNOWN_REGION',

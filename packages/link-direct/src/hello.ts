@@ -21,6 +21,8 @@ export interface LinkHello {
 export const helloHeader = 'x-skerry-link';
 /** The region that whoever dials means to reach. */
 export const wantedHeader = 'x-skerry-link-wanted';
+/** Present if the wanted region has been part of the caller's cluster. */
+export const establishedHeader = 'x-skerry-link-established';
 /** In the answer to an upgrade that is refused: `CODE: detail`. */
 export const refusalHeader = 'x-skerry-link-refusal';
 

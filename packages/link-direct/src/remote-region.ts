@@ -1,10 +1,12 @@
 import type { Random, RegionId } from '@skerry/base';
+import type { RegionContacts } from '@skerry/replica';
 import { Dialer, problemWith, proofOf, type Dialed, type LiveCertificates } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { LinkConnection } from './connection.ts';
 import type { LinkCounters } from './counters.ts';
 import { frameHeaderBytes } from './framing.ts';
 import {
+  establishedHeader,
   helloHeader,
   linkPath,
   readHello,
@@ -42,6 +44,7 @@ export class RemoteRegion {
   /** By the name of the node that dialled, which has one connection at a time: a second one replaces the first. */
   readonly #accepted: Map<string, LinkConnection> = new Map();
   #sender: LinkConnection | null = null;
+  #isEstablished = false;
   #cut = false;
   #stopped = false;
   /** The last refusal noted, by contact, so that it is said once though dialling goes on. */
@@ -54,7 +57,10 @@ export class RemoteRegion {
     this.#dialer = new Dialer({
       ...options,
       path: linkPath,
-      socketOptions: () => ({ headers, maxPayload: options.limits.frameBytesMax + frameHeaderBytes }),
+      socketOptions: () => ({
+        headers: this.#isEstablished ? { ...headers, [establishedHeader]: 'true' } : headers,
+        maxPayload: options.limits.frameBytesMax + frameHeaderBytes,
+      }),
       onOpen: (dialed) => this.#opened(dialed),
       onFailure: ({ url, reason, refusal }) =>
         this.#refused(
@@ -81,7 +87,8 @@ export class RemoteRegion {
     return this.#sender === null ? null : `${this.#sender.hello.region}/${this.#sender.hello.node}`;
   }
 
-  setContacts(urls: readonly string[]): void {
+  setContacts({ urls, isEstablished }: RegionContacts): void {
+    this.#isEstablished = isEstablished === true;
     this.#dialer.setAddresses(urls);
     const { url } = this.#dialled ?? {};
     if (typeof url === 'string' && !urls.includes(url))

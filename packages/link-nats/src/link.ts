@@ -102,7 +102,7 @@ export class NatsLink implements RegionLink {
   }
 
   setRegions(regions: readonly RegionContacts[]): void {
-    if (!this.#closed) this.#channel.setRegions(regions.map(({ region }) => region));
+    if (!this.#closed) this.#channel.setRegions(regions);
   }
 
   cut(region: RegionId): void {
@@ -232,6 +232,7 @@ export class NatsLink implements RegionLink {
       receive: (from, frame) => now(() => events.receive(from, frame)),
       entries: (batch) => now(() => events.entries(batch)),
       published: (partition, origin, last) => now(() => events.published(partition, origin, last)),
+      rememberedBy: (region) => now(() => events.rememberedBy(region)),
       regionUp: (region) => later(() => events.regionUp(region)),
       regionDown: (region) => later(() => events.regionDown(region)),
     };

@@ -11,6 +11,7 @@ export {
   type GoodbyeMessage,
   type HelloMessage,
   type Member,
+  type FeaturesMessage,
   type MembersMessage,
   type PingMessage,
   type PongMessage,
@@ -31,6 +32,7 @@ export {
   nodeFeatures,
   withoutAddedFields,
 } from './added-fields.ts';
+export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
 export { creditDefault, isRenewal, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';

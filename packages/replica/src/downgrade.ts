@@ -120,6 +120,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   compared: null,
   aheadShared: null,
   voterRecord: null,
+  removeRemote: null,
 };
 
 /** The same for the results that sessions keep. */

@@ -33,6 +33,7 @@ import { partitionMetrics } from './admin/metrics.ts';
 import { Watches } from './reads/watches.ts';
 import { SaveSchedule } from './store/save-schedule.ts';
 import { isVoterFrame } from './regions/link-message.ts';
+import type { VoterView } from './voters/voter-view.ts';
 import { VotingRegions } from './voters/voting-regions.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import { RegionState } from './group/region-state.ts';
@@ -122,9 +123,10 @@ export class Replica {
     this.#historyReads = new HistoryReads(this.#turn, this.#partitions);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
     this.#growth = new Growth(this.#turn, { ...placed, admin: this.#admin });
-    this.#regions = new RegionDirectory(this.#turn, { ...placed, admin: this.#admin, growth: this.#growth });
-    this.#upgrade = new Upgrade(this.#turn, { ...placed, onChange: () => this.#regions.changed() });
     this.#voters = new VotingRegions(this.#turn, placed);
+    const voters = (): VoterView['announced'] => this.#voters.view.announced;
+    this.#regions = new RegionDirectory(this.#turn, { ...placed, admin: this.#admin, growth: this.#growth, voters });
+    this.#upgrade = new Upgrade(this.#turn, { ...placed, onChange: () => this.#regions.changed() });
     this.#router = this.#newRouter(peerRequests);
     this.#admin.membersChanged();
     for (const partition of this.#partitions) partition.replay();
@@ -241,7 +243,12 @@ export class Replica {
   receive(from: NodeId, message: PeerMessage, now: Now): void {
     this.#turn.now = now;
     if (this.#turn.versions.isTooOld(from)) return;
-    if (message.kind === 'announcement') return this.#upgrade.receive(from, message.fields);
+    if (message.kind === 'announcement') {
+      const { rememberedBy } = message.fields;
+      return rememberedBy === undefined
+        ? this.#upgrade.receive(from, message.fields)
+        : this.#voters.rejoin(rememberedBy);
+    }
     if (message.kind === 'clockAsk') return this.#turn.clocks.asked(from, message.sentMs);
     if (message.kind === 'clock') {
       this.#turn.roundTrips.measured(from, message.sentMs);
@@ -327,6 +334,12 @@ export class Replica {
     this.#turn.now = now;
     this.#turn.schedule.alertAll();
     for (const { links } of this.#partitions) links.regionDown(region);
+  }
+
+  /** An unknown region remembers an earlier incarnation of this one. */
+  rememberedBy(region: RegionId, now: Now): void {
+    this.#turn.now = now;
+    this.#voters.rememberedBy(region);
   }
 
   /** What this node has applied, for the sessions of its clients. */

@@ -56,6 +56,7 @@ export class TurnLoop {
     entries: (batch) => this.#event((now) => this.#replica.receiveEntries(batch, now)),
     published: (partition, origin, last) => this.#event((now) => this.#replica.published(partition, origin, last, now)),
     regionUp: (region) => this.#event((now) => this.#replica.regionUp(region, now)),
+    rememberedBy: (region) => this.#event((now) => this.#replica.rememberedBy(region, now)),
     regionDown: (region) => this.#event((now) => this.#replica.regionDown(region, now)),
   };
   /** The clocks as read by the first event of this turn; null between turns. */

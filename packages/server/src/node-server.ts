@@ -13,6 +13,7 @@ import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from './admin/face.ts';
 import { KeptRules } from './access/kept-rules.ts';
 import { NodeAccess } from './access/node-access.ts';
+import { configuredRegions, unnamedRegionWarnings } from './admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings } from './admin/upgrade.ts';
 import { addRelay } from './admin/relay.ts';
 import { factsOf, reportNews } from './admin/reporter.ts';
@@ -82,6 +83,7 @@ export class NodeServer {
   /** What was told before the loop was there. */
   #storageFull = false;
   #failure: unknown = null;
+  #hasUnnamedRegions = false;
 
   constructor(parts: NodeServerParts) {
     this.#parts = parts;
@@ -272,6 +274,7 @@ export class NodeServer {
         this.#mesh?.rejectOldPeers();
         this.#links?.setRegions(entries);
         this.#gateway.setRegions(entries);
+        this.#logUnnamedRegions();
       },
       onFatal: (fatal) => this.#die(fatal),
     });
@@ -445,6 +448,13 @@ export class NodeServer {
     this.#gateway.setDirectory(entries, this.status());
   }
 
+  #logUnnamedRegions(): void {
+    const { config, log } = this.#parts;
+    const [warning] = unnamedRegionWarnings(config, this.#regions());
+    if (warning !== undefined && !this.#hasUnnamedRegions) log.warn(`${warning.what} ${warning.todo}`);
+    this.#hasUnnamedRegions = warning !== undefined;
+  }
+
   #exposure(): string | null {
     return exposureOf(this.#parts.config, { hasRules: this.access.table.isOn });
   }
@@ -469,7 +479,9 @@ export class NodeServer {
         ...(this.#links?.warnings() ?? []),
         ...(this.#mesh?.versionRefusals().map(peerWarning) ?? []),
         ...upgradeWarnings(upgrade, config.clusterVersion),
+        ...unnamedRegionWarnings(config, this.#regions()),
       ],
+      configuredRegions: configuredRegions(config),
       notReady: this.#standing.absence?.detail ?? null,
       clients: this.#gateway.connectionCount,
       connectedPeers: this.#mesh?.connected() ?? [],

@@ -59,6 +59,7 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
       entries: (...args) => heard.push(['entries', ...args]),
       published: (...args) => heard.push(['published', ...args]),
       regionUp: (region) => heard.push(['up', region]),
+      rememberedBy: () => {},
       regionDown: (region) => heard.push(['down', region]),
     },
     silentLog(),

@@ -46,6 +46,7 @@ export class LinkedRegions {
       receive: (from, frame) => gate.receive(from, frame),
       entries: (batch) => gate.entries(batch),
       published: (partition, origin, last) => events.published(partition, origin, last),
+      rememberedBy: (region) => events.rememberedBy(region),
       regionUp: (region) => {
         this.#up.add(region);
         gate.regionUp(region);
@@ -121,6 +122,10 @@ export class LinkedRegions {
 }
 
 /** The nodes that the region tells of first; what was configured for it also, should it have moved as a whole. */
-export function contactsOf({ region, nodes, urls }: RegionDirectoryEntry): RegionContacts {
-  return { region, urls: [...new Set([...nodes.map(({ peerUrl }) => peerUrl), ...urls])] };
+export function contactsOf({ region, nodes, urls, isEstablished }: RegionDirectoryEntry): RegionContacts {
+  return {
+    region,
+    urls: [...new Set([...nodes.map(({ peerUrl }) => peerUrl), ...urls])],
+    ...(isEstablished && { isEstablished }),
+  };
 }

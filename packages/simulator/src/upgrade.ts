@@ -60,6 +60,6 @@ export class Finalizer {
   }
 }
 
-function isFinalized({ replica }: Machine): boolean {
+export function isFinalized({ replica }: Machine): boolean {
   return replica?.upgradeStatus().state === 'finalized';
 }

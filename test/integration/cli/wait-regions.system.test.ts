@@ -86,6 +86,9 @@ test('HTTP and the command line wait for regions, and the voters follow eviction
   expect((await skerry('kv', 'set', 'k', 'v', '--wait-regions', 'majority')).out).toMatch(
     /regions region-1,region-2\n/,
   );
+  expect((await skerry('kv', 'del', 'app/mode', '--wait-regions', 'all', '--timeout', '300')).code).toBe(3);
+  const again = await skerry('kv', 'del', 'app/mode', '--wait-regions', 'majority', '-o', 'json');
+  expect(JSON.parse(again.out)).toMatchObject({ valid: true, existed: false });
   expect((await skerry('region', 'sync', '--timeout', '1s')).code).toBe(3);
   await skerry('region', 'evict', 'region-3');
   await expect.poll(async () => (await skerry('region', 'ls')).out, { timeout: 60_000 }).toMatch(/^region-3 .* no$/m);

@@ -46,6 +46,7 @@ export class Party {
           this.batches.push(batch);
         },
         published: (_partition, _origin, last) => (this.published = last),
+        rememberedBy: () => {},
         regionUp: (up) => this.news.push(`+${up}`),
         regionDown: (down) => this.news.push(`-${down}`),
       },

@@ -24,6 +24,7 @@ import { behind, seconds, unconfirmedWrites } from '../regions/figures.ts';
 import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
 import { notUp } from '../regions/not-up.ts';
 import { askOwnRegion } from '../regions/own-region.ts';
+import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
 import { forceWarning, reportVoterChange, voterCell, votersOf } from '../regions/voters.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
@@ -108,6 +109,7 @@ function addCommand(context: CliContext): Command {
       if (flags.peer === undefined) await requireNats(session, { flags, asking: askingOf(context, session) });
       await session.db.addRegion(nameOf(name), flags.peer ?? [], callOptions(flags, session.terminal));
       await warnOfMissingLockRegion(session);
+      await warnOfUnnamedRegions(session, nameOf(name), askingOf(context, session));
       return changeVoters(session, flags, { region: nameOf(name), voting: true });
     },
   );

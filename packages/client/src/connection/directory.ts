@@ -60,6 +60,11 @@ export class Directory {
     );
   }
 
+  /** The given endpoints whose region is unknown. */
+  get unplaced(): string[] {
+    return this.#given.filter((url) => !this.#regionOf.has(url));
+  }
+
   /** Where to look for nodes of `region`; null: of any. Given endpoints of which nothing is known may be of every region. */
   urlsOf(region: RegionId | null): readonly string[] {
     if (region === null) return this.#given;

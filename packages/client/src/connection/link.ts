@@ -12,14 +12,17 @@ import {
   type RequestId,
   type RequestMessage,
   type ServerMessage,
+  votersIn,
+  type AnnouncedVoters,
   type WelcomeMessage,
 } from '@skerry/protocol';
 import type { Host, Socket } from '../host.ts';
+import { newestVoters } from './known-voters.ts';
 import { Keepalive, type KeepaliveOptions } from './keepalive.ts';
 
 export interface LinkOptions extends KeepaliveOptions {
-  /** Shared by all links of a client. The first welcome names it if the caller did not. */
-  readonly cluster: { name: string | null };
+  /** Shared by all links of a client. The first welcome names it if the caller did not. `voters` are the newest that any node has reported. */
+  readonly cluster: { name: string | null; voters?: AnnouncedVoters | undefined };
   /** Begins with a frame for each request and a ping behind it, so that it can be told which one a node refuses. */
   readonly careful?: boolean;
 }
@@ -62,6 +65,8 @@ const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAM
 export class Link {
   /** The request fields that the node accepts beyond those of 0.2. */
   features: ReadonlySet<string> = new Set();
+  /** The voting regions as the node knows them; null if it does not announce them. */
+  voters: AnnouncedVoters | null = null;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -271,7 +276,11 @@ export class Link {
       return;
     }
     // The listener sends requests as soon as it hears of the welcome, which precedes the features in its frame.
-    for (const message of messages) if (message.kind === 'features') this.features = new Set(message.features);
+    for (const message of messages) {
+      if (message.kind !== 'features') continue;
+      this.features = new Set(message.features);
+      this.voters = votersIn(message.features);
+    }
     const rest: ServerMessage[] = [];
     for (const message of messages) {
       if (message.kind === 'welcome') this.#greet(message);
@@ -279,6 +288,8 @@ export class Link {
       else if (message.kind === 'pong') this.#ponged(message.nonce);
       else rest.push(message);
     }
+    const { cluster } = this.#options;
+    if (this.#welcome !== null) cluster.voters = newestVoters(cluster.voters, this.voters);
     if (rest.length > 0 && !this.#down) this.#listener.onMessages(rest);
     if (this.#goodbye !== null) this.#end(this.#goodbye.detail);
   }

@@ -39,6 +39,8 @@ export class Dispatcher {
   #wasInTrouble = true;
   #closed = false;
   readonly #writeIds: WriteIds;
+  /** True while the connected node's acknowledgement of a call with `regions` cannot be trusted. */
+  readonly #holdsRegionCalls: () => boolean;
   welcome: WelcomeMessage | null = null;
 
   constructor(host: Host, options: DispatcherOptions, parts: DispatcherParts<Dispatcher>) {
@@ -48,6 +50,8 @@ export class Dispatcher {
     this.#listener = listener;
     this.#region = region;
     this.#writeIds = new WriteIds(host);
+    const onChecked = (): void => this.#advanceAll();
+    this.#holdsRegionCalls = () => parts.isLoneVoterHeld(this.#connector.current?.voters ?? null, onChecked);
     this.#routes = new Routes({
       host,
       options,
@@ -231,7 +235,8 @@ export class Dispatcher {
 
   /** Sends the call if it may be sent now. `isDequeued` means that its queue has just released it. */
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
-    if (this.#connector.current?.welcome == null || this.#oldNodes.holds(entry))
+    const isHeld = entry.request.regions !== undefined && this.#holdsRegionCalls();
+    if (this.#connector.current?.welcome == null || isHeld || this.#oldNodes.holds(entry))
       return this.#apply(entry, entry.call.tick(nowMs));
     if (nowMs < entry.heldUntilMs) {
       const action = entry.call.tick(nowMs);
@@ -369,6 +374,9 @@ export class Dispatcher {
       switch (message.kind) {
         case 'members':
           this.#learn(route, message);
+          break;
+        case 'features':
+          this.#advanceAll();
           break;
         case 'seen':
           route.views.take(message);

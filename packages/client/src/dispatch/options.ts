@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { MembersMessage, WelcomeMessage } from '@skerry/protocol';
+import type { AnnouncedVoters, MembersMessage, WelcomeMessage } from '@skerry/protocol';
 import type { LinkEnd } from '../connection/link.ts';
 import type { SessionToken } from '../session/token.ts';
 import type { LeaderConnectionOptions } from './leader-connections.ts';
@@ -19,6 +19,8 @@ export interface DispatcherParts<D> {
   readonly urls: (region: RegionId | null) => readonly string[];
   readonly roundTripMs: (region: RegionId) => number | null;
   readonly token: SessionToken;
+  /** See `LoneVoterCheck.holds`. */
+  readonly isLoneVoterHeld: (voters: AnnouncedVoters | null, onChecked: () => void) => boolean;
   readonly listener: DispatcherListener<D>;
 }
 

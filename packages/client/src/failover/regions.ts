@@ -8,6 +8,7 @@ import { detailFrom, SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 import { RetryBudget } from '../dispatch/retry-budget.ts';
 import type { LinkEnd } from '../connection/link.ts';
+import { LoneVoterCheck } from './lone-voter-check.ts';
 import { followsHome } from './of-home.ts';
 import { nearestOf } from './nearest.ts';
 import { CallEntry, type CallRequest, type CallResult, type Stream, type StreamEntry } from '../dispatch/call-entry.ts';
@@ -45,6 +46,8 @@ const rejectAfterMs = 1;
  * is given up the write is undecided, with a ticket; everything else goes on in another region, but what is of one region.
  */
 export class Regions {
+  /** Pinned siblings share it. */
+  readonly loneVoters: LoneVoterCheck;
   readonly #host: Host;
   readonly #options: RegionsOptions;
   /** All regions' endpoints. Pinned siblings share them. */
@@ -76,6 +79,7 @@ export class Regions {
     const { endpoints, discover, pinned } = options;
     this.#cluster = pinned === undefined ? new Directory(endpoints, discover) : pinned.parent.#cluster;
     this.#directory = pinned === undefined ? this.#cluster : new RegionDirectory(pinned.region, this.#cluster);
+    this.loneVoters = pinned?.parent.loneVoters ?? new LoneVoterCheck(host, options, this.#cluster);
     const urlsOf = (region: RegionId | null): readonly string[] => this.#directory.urlsOf(region);
     this.#prober = new RegionProber(
       host,
@@ -313,6 +317,7 @@ export class Regions {
     this.#selector.close();
     this.#prober.close();
     for (const lane of this.#all()) lane.close();
+    if (this.#options.pinned === undefined) this.loneVoters.close();
     for (const { stream } of this.#streams) stream.onClosed(new SkerryError({ code: 'CLOSED', definite: true }));
     this.#streams.clear();
   }
@@ -354,6 +359,7 @@ export class Regions {
     return new Dispatcher(this.#host, this.#options, {
       region,
       token: this.#token,
+      isLoneVoterHeld: (voters, onChecked) => this.loneVoters.holds(voters, onChecked),
       urls: (of) => this.#directory.urlsOf(of),
       roundTripMs: (of) => (this.#options.pinned?.parent ?? this).#prober.distance(of).roundTripMs,
       listener: {

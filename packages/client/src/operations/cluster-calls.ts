@@ -61,7 +61,10 @@ export abstract class ClusterCalls extends TypedValues {
     return answerOf(await this.ask({ kind: 'regions' }, { blocking: false, ...options }), 'regions').regions;
   }
 
-  /** Returns the voting regions, as confirmed by the quorum of `region`. The default is the current region. */
+  /**
+   * Returns the voting regions, as confirmed by the quorum of `region`. The default is the current region.
+   * A rebuilt region's claim to be the only voter is replaced by the voters that this client knows.
+   */
   async voters(
     options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> & { readonly region?: string } = {},
   ): Promise<Voters> {

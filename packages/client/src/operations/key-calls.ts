@@ -135,6 +135,8 @@ export class KeyCalls {
       if (error instanceof ProtocolError) throw new SkerryError({ code: error.code, detail: error.detail });
       throw error;
     }
+    if (operation.kind === 'voters')
+      return this.#regions.call(request, (result) => this.#regions.loneVoters.corrected(result));
     return this.#regions.call(request, itself);
   }
 

@@ -24,6 +24,10 @@ export class RecordedEvents implements LinkEvents {
     this.changes.push(`up ${region}`);
   }
 
+  rememberedBy(region: RegionId): void {
+    this.changes.push(`remembered by ${region}`);
+  }
+
   regionDown(region: RegionId): void {
     this.up.delete(region);
     this.changes.push(`down ${region}`);

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
+import type { RegionContacts } from '@skerry/replica';
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node';
 import type { LinkContext } from '../context.ts';
 import { partBytesOf } from '../limits.ts';
@@ -12,6 +13,8 @@ const fromHeader = 'Skerry-From';
 /** Of a frame in parts: `number/offset/total`, with the sender's node so that parts of two senders never mix. */
 const partHeader = 'Skerry-Part';
 const senderHeader = 'Skerry-Node';
+/** On a ping: the region that it is sent to has been part of the sender's cluster. */
+const establishedHeader = 'Skerry-Established';
 const queueGroup = 'skerry';
 
 /** What a connection has for the channel. */
@@ -116,16 +119,19 @@ export class FrameChannel {
     this.#attached = null;
   }
 
-  setRegions(regions: readonly RegionId[]): void {
+  setRegions(regions: readonly RegionContacts[]): void {
     for (const [region, contact] of this.#contacts) {
-      if (regions.includes(region)) continue;
+      if (regions.some((one) => one.region === region)) continue;
       this.#lose(region, contact);
       this.#contacts.delete(region);
     }
-    for (const region of regions) {
-      if (region === this.#context.region || this.#contacts.has(region)) continue;
-      this.#contacts.set(region, newContact());
-      this.#ping(region);
+    for (const { region, isEstablished } of regions) {
+      if (region === this.#context.region) continue;
+      const known = this.#contacts.get(region);
+      const contact = known ?? newContact();
+      contact.isEstablished = isEstablished === true;
+      this.#contacts.set(region, contact);
+      if (known === undefined) this.#ping(region);
     }
   }
 
@@ -245,9 +251,13 @@ export class FrameChannel {
 
   #answerPing(message: Msg): void {
     const from = sender(message);
-    const contact = from === null ? undefined : this.#contacts.get(from);
-    // Who would not take its frames does not say that they get through.
-    if (from === null || contact === undefined || this.#cut.has(from)) return;
+    // A response would promise that the sender's frames are accepted.
+    if (from === null || this.#cut.has(from)) return;
+    const contact = this.#contacts.get(from);
+    if (contact === undefined) {
+      if (message.headers?.has(establishedHeader) === true) this.#context.events.rememberedBy(from);
+      return;
+    }
     const pong: Pong = { node: this.#self, name: this.#context.node, domain: this.#attached?.domain ?? null };
     message.respond(JSON.stringify(pong));
     // It is there again: the ping that was lost is not waited for.
@@ -269,6 +279,7 @@ export class FrameChannel {
     const pinging = (contact.pinging = Symbol('ping'));
     const made = headers();
     made.set(fromHeader, this.#context.region);
+    if (contact.isEstablished) made.set(establishedHeader, 'true');
     const asked = contact.node;
     const subject = asked === null ? this.#context.names.ping(region) : `${asked}.ping`;
     const options = { timeout: this.#context.timing.pingTimeoutMs, headers: made };

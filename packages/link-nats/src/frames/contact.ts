@@ -8,6 +8,8 @@ export interface Contact {
   domain: string | null;
   /** A subject of the region that this node may not publish to. The region stays down until that changes. */
   deniedSubject: string | null;
+  /** See `RegionContacts`. */
+  isEstablished: boolean;
   up: boolean;
   pingsMissed: number;
   /** The ping that is waited for. */
@@ -23,6 +25,7 @@ export function newContact(): Contact {
     name: null,
     domain: null,
     deniedSubject: null,
+    isEstablished: false,
     up: false,
     pingsMissed: 0,
     pinging: null,

@@ -21,11 +21,15 @@ import { LockRegions } from './lock-regions.ts';
 
 type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;
 
+type Voters = NonNullable<RegionDirectoryEntry['voters']>;
+
 interface RegionDirectoryParts {
   readonly partitions: readonly Partition[];
   readonly places: Places;
   readonly admin: Admin;
   readonly growth: Growth;
+  /** Returns the same object until the voters change. */
+  readonly voters: () => Voters;
 }
 
 const pollMs = 200;
@@ -42,6 +46,9 @@ export class RegionDirectory {
   readonly #admin: Admin;
   readonly #growth: Growth;
   readonly #lockRegions: LockRegions;
+  readonly #voters: () => Voters;
+  /** As in the last result of {@link take}. */
+  #toldVoters: Voters | null = null;
   /** What others had applied of partitions that are not here when they answered, by partition. */
   readonly #elsewhere: Map<PartitionId, Map<ReplicaId, number>> = new Map();
   #isDue = true;
@@ -51,7 +58,8 @@ export class RegionDirectory {
   #leaderAtMs: number;
   #isStranded = false;
 
-  constructor(turn: Turn, { partitions, places, admin, growth }: RegionDirectoryParts) {
+  constructor(turn: Turn, { partitions, places, admin, growth, voters }: RegionDirectoryParts) {
+    this.#voters = voters;
     this.#admin = admin;
     this.#growth = growth;
     this.#lockRegions = new LockRegions(turn, partitions, admin);
@@ -77,6 +85,7 @@ export class RegionDirectory {
     const isStranded = monoMs - this.#leaderAtMs > strandedMs;
     if (isStranded !== this.#isStranded) this.#isDue = true;
     this.#isStranded = isStranded;
+    if (this.#voters() !== this.#toldVoters) this.#isDue = true;
   }
 
   /** A batch was applied: what sessions may have seen has moved on. */
@@ -96,11 +105,14 @@ export class RegionDirectory {
   take(): readonly RegionDirectoryEntry[] | null {
     if (!this.#isDue) return null;
     this.#isDue = false;
+    const voters = this.#voters();
+    this.#toldVoters = voters;
     const own = {
       region: this.#turn.options.region,
       self: true,
       ...(this.#isStranded && { stranded: true as const }),
       evicted: false,
+      voters,
       nodes: this.#turn.nodes,
       urls: [],
     };
@@ -108,12 +120,15 @@ export class RegionDirectory {
     const configured = this.#turn.options.regions.filter(({ region }) => !known.has(region) && region !== own.region);
     return [
       own,
-      ...Array.from(known.values(), ({ region, evicted, nodes, urls }) => ({
+      ...Array.from(known.values(), ({ region, evicted, nodes, urls, report }) => ({
         region,
         self: false,
         evicted,
         nodes,
         urls,
+        ...((nodes.length > 0 || report !== null || voters.regions.includes(region)) && {
+          isEstablished: true as const,
+        }),
         ...this.#rejectionOf(region),
       })),
       ...configured.map(({ region, urls }) => ({ region, self: false, evicted: false, nodes: [], urls })),

@@ -53,12 +53,16 @@ export interface LinkEvents {
   /** Frames are likely to get through to that region from now on, and no longer. */
   regionUp(region: RegionId): void;
   regionDown(region: RegionId): void;
+  /** A region that {@link RegionLink.setRegions} has not named was refused, and it has this region as `isEstablished`. It tries again. */
+  rememberedBy(region: RegionId): void;
 }
 
 export interface RegionContacts {
   readonly region: RegionId;
   /** Peer addresses (`ws://host:port`) of some nodes of the region; any one will do. */
   readonly urls: readonly string[];
+  /** The region has been part of the cluster. The link says so when it calls, because the region may have lost its data since. */
+  readonly isEstablished?: true;
 }
 
 /** A region and its nodes, as clients and links are told of them. */
@@ -68,6 +72,10 @@ export interface RegionDirectoryEntry {
   /** Of the own region: this node has reached no leader for a while, so frames that come to it are lost. */
   readonly stranded?: true;
   readonly evicted: boolean;
+  /** See {@link RegionContacts}. */
+  readonly isEstablished?: true;
+  /** Of the own region: the voting regions. At version 0, they are this region if it is alone, and otherwise none. */
+  readonly voters?: { readonly version: number; readonly regions: readonly RegionId[] };
   /** Why the versions of the two regions keep them from replicating. */
   readonly rejection?: string;
   readonly nodes: readonly {

@@ -10,11 +10,11 @@ import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
 import type { Turn } from '../turn/turn.ts';
 import { type Refusal } from '../turn/validate.ts';
 import { timedOutRead, writeAnswer } from '../writes/answers.ts';
-import { isRemoval } from '../writes/second-step.ts';
 import { majorityOf } from '../voters/agreement.ts';
 import type { RegionWait, Rounds } from '../voters/rounds.ts';
 import type { VoterView } from '../voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
+import { isRemoval } from './second-step.ts';
 
 type Operation = ClientRequest['operation'];
 
@@ -99,7 +99,7 @@ export class RegionStage {
     if (call.regions === 1) return withRegions(answer, [this.#turn.options.region], false);
     const parked = this.#parts.park(open);
     this.#parked.push({ handle: open.handle, isServed: true });
-    if (isRemoval(call.operation) && this.#mayTakeSecondStep) this.#awaitRemoteWrites(parked, call, answer);
+    if (isRemoval(call.operation)) this.#awaitRemoteWrites(parked, call, answer);
     else this.#replicate(parked, call, { kind, answer });
     return null;
   }
@@ -108,10 +108,11 @@ export class RegionStage {
     return this.#parked.length === 0 ? noneParked : this.#parked.splice(0);
   }
 
-  /** A new cluster is finalized within moments. An upgraded one removes as 0.3 does until an operator finalizes it. */
-  get #mayTakeSecondStep(): boolean {
-    const { cluster, lineage } = this.#turn.versions;
-    return isFinalized(cluster) || lineage !== 'upgraded';
+  /** False in an upgraded cluster that no operator has finalized. Such a cluster removes as 0.3 does, without a second step. */
+  get #isAboutToFinalize(): boolean {
+    const { versions, regionVersions } = this.#turn;
+    const isOrdered = (region: RegionId): boolean => regionVersions.of(region)?.clusterVersion.isOrdered === true;
+    return versions.lineage !== 'upgraded' || this.#parts.view.otherRegions.some(isOrdered);
   }
 
   #awaitRemoteWrites(parked: OpenRequest, call: RegionCall, answer: Answer): void {
@@ -125,7 +126,7 @@ export class RegionStage {
   #followFirstStep(parked: OpenRequest, call: RegionCall): () => readonly RegionId[] {
     if (parked.request.timeoutMs === null) return () => [];
     const { rounds } = this.#parts;
-    const keys = [...consistentKeysOf(call.operation)];
+    const keys = isRemoval(call.operation) ? [call.operation.key] : null;
     const wait: RegionWait = {
       kind: 'write',
       keys,
@@ -141,7 +142,7 @@ export class RegionStage {
     if (!parked.open) return;
     const { after: _, ...request } = parked.request;
     if (isFinalized(this.#turn.versions.cluster)) this.#parts.proceed(parked, { ...request, isSecondStep: true });
-    else if (this.#mayTakeSecondStep) this.#repeatSecondStep(parked, call, answer);
+    else if (this.#isAboutToFinalize) this.#repeatSecondStep(parked, call, answer);
     else this.#replicate(parked, call, { kind: 'everything', answer });
   }
 

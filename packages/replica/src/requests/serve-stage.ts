@@ -37,13 +37,13 @@ import { errorAnswer, isOfOtherWrite, reusedId, withSubject, writeAnswer } from 
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimit } from '../writes/limited.ts';
-import { isRemoval, submitSecondStep } from '../writes/second-step.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteEnd } from '../writes/waiting-writes.ts';
 import { idAtVersion } from './failed-condition.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
+import { isRemoval, submitSecondStep } from './second-step.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import type { Upgrade } from '../admin/upgrade.ts';
 

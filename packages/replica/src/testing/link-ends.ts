@@ -10,6 +10,7 @@ export class End implements LinkEvents {
   readonly acknowledged: { partition: PartitionId; origin: ReplicaId; last: number }[] = [];
   /** `up region-2`, `down region-2`, … */
   readonly changes: string[] = [];
+  readonly rememberers: Set<RegionId> = new Set();
   /** What was told while a call of the link was under way. */
   readonly reentered: string[] = [];
   #calling = false;
@@ -81,6 +82,11 @@ export class End implements LinkEvents {
   regionDown(region: RegionId): void {
     this.#note('regionDown');
     this.changes.push(`down ${region}`);
+  }
+
+  rememberedBy(region: RegionId): void {
+    this.#note('rememberedBy');
+    this.rememberers.add(region);
   }
 
   #note(what: string): void {

@@ -201,6 +201,7 @@ export class LinkedRegions {
         this.logged.add(own);
         tell((replica, now) => replica.published(partition, origin, last, now));
       },
+      rememberedBy: (region) => tell((replica, now) => replica.rememberedBy(region, now)),
       regionUp: (region) => {
         onChange(region, true);
         tell((replica, now) => replica.regionUp(region, now));

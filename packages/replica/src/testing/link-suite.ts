@@ -130,6 +130,17 @@ function describeCarrying(get: () => Ends): void {
     expect(texts(c.framesFrom(a))).toEqual([]);
   });
 
+  it('reports an unknown region only if that region remembers this one, and carries nothing before it is named', async () => {
+    const { start, meet } = bound(get());
+    const [rebuilt, stranger, old] = [await start(1), await start(2), await start(3)];
+    introduce(stranger, rebuilt);
+    old.call((link) => link.setRegions([{ region: rebuilt.region, urls: [rebuilt.url], isEstablished: true }]));
+    await untilTrue('the report', () => rebuilt.rememberers.size > 0);
+    expect(old.sees(rebuilt)).toBe(false);
+    await meet(rebuilt, old);
+    expect([...rebuilt.rememberers]).toEqual([old.region]);
+  });
+
   it('lets a region go that it is no longer told of, and takes it back', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];

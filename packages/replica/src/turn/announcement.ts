@@ -30,6 +30,8 @@ export interface Announcement {
   readonly members?: readonly MemberRelease[] | undefined;
   /** The other regions that are not evicted. */
   readonly regions?: readonly RegionId[] | undefined;
+  /** From a node to the leader of partition 0: this unknown region remembers an earlier incarnation of their region. */
+  readonly rememberedBy?: RegionId | undefined;
 }
 
 export const announcementLayout: Field<Announcement> = tagged<Announcement>({
@@ -38,6 +40,7 @@ export const announcementLayout: Field<Announcement> = tagged<Announcement>({
   hasCausalMerge: [3, flag],
   members: [4, list(record<MemberRelease>({ node, release: optional(count) }))],
   regions: [5, list(region)],
+  rememberedBy: [12, region],
 });
 
 /** A handshake lists feature names, and fields of the form `name=value`. Every release skips those that it does not know. */

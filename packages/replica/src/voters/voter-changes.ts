@@ -1,5 +1,6 @@
-import { equalBytes, partitionId } from '@skerry/base';
-import { voterRecordLayout, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
+import { equalBytes, partitionId, type RegionId } from '@skerry/base';
+import { stampZero } from '@skerry/crdt';
+import { noVoterRecord, voterRecordLayout, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } from './agreement.ts';
 import type { Messenger } from './messenger.ts';
@@ -34,6 +35,8 @@ interface Leading {
   catchUp: { readonly set: VoterSet; doneMs: number | null } | null;
   /** A set that a node of this region asks for without agreement: a forced one, or this region alone. */
   imposed: VoterSet | null;
+  /** An unknown region that remembers an earlier incarnation of this one. */
+  rememberedBy: RegionId | null;
 }
 
 /** The leader of partition 0 advances its region's voter record, one Raft entry at a time, and sends it to the other regions. */
@@ -52,6 +55,10 @@ export class VoterChanges {
     if (this.#leading !== null) this.#leading.imposed = set;
   }
 
+  rejoin(region: RegionId): void {
+    if (this.#leading !== null) this.#leading.rememberedBy = region;
+  }
+
   tick(): void {
     const { monoMs } = this.#turn.now;
     if (monoMs - this.#steppedMs < stepEveryMs) return;
@@ -61,14 +68,37 @@ export class VoterChanges {
     if (leading === null || view.own.origin === 0) return;
     if (leading.proposed !== null && !equalBytes(leading.proposed, encoded(voterRecordLayout, view.stored))) return;
     leading.proposed = null;
+    if (this.#rejoins(leading)) return;
     const next = this.#next(view.own, leading);
     // An incarnation must be durable before other regions learn it. Before the first proposal, the log itself is that record.
     const isBlank = next.set.version === 0 && next.accepted === null;
     if (next === view.stored || isBlank) return this.#broadcast(next, leading);
+    this.#propose(next, leading);
+  }
+
+  /**
+   * Adds the region that remembers this one. If this region took itself for the only voter, the same entry withdraws that set, so that
+   * it abstains from then on, and adopts the cluster's set whatever its version.
+   */
+  #rejoins(leading: Leading): boolean {
+    const { view } = this.#parts;
+    const { rememberedBy: region } = leading;
+    leading.rememberedBy = null;
+    const { own, otherRegions } = view;
+    if (region === null || region === this.#turn.options.region || otherRegions.includes(region)) return false;
+    // Any record of the region that another region passes on is later than this one.
+    const added = { kind: 'regionSet', region, urls: [], nodes: null, evicted: false, changedAt: stampZero } as const;
+    const withdrawn = { ...noVoterRecord, origin: own.origin, incarnation: own.incarnation };
+    this.#propose(otherRegions.length === 0 ? withdrawn : own, leading, [added]);
+    return true;
+  }
+
+  #propose(next: VoterRecord, leading: Leading, others: readonly Command[] = []): void {
+    const { view } = this.#parts;
     const command: Command = isFinalized(view.first.state.header.clusterVersion)
       ? { kind: 'voterRecord', record: next }
       : { kind: 'memberTraits', traits: voterRecordTraits(next) };
-    if (view.first.proposals.proposeTogether([command])) leading.proposed = encoded(voterRecordLayout, next);
+    if (view.first.proposals.proposeTogether([command, ...others])) leading.proposed = encoded(voterRecordLayout, next);
   }
 
   /** null unless this node leads, and has applied everything that earlier leaders committed. */
@@ -76,7 +106,16 @@ export class VoterChanges {
     const { isLeader, currentTerm: term, state } = this.#parts.view.first;
     if (!isLeader || state.header.term !== term) this.#leading = null;
     else if (this.#leading?.term !== term)
-      this.#leading = { term, proposed: null, sent: '', sentMs: 0, ballotMs: -Infinity, catchUp: null, imposed: null };
+      this.#leading = {
+        term,
+        proposed: null,
+        sent: '',
+        sentMs: 0,
+        ballotMs: -Infinity,
+        catchUp: null,
+        imposed: null,
+        rememberedBy: null,
+      };
     return this.#leading;
   }
 

@@ -18,6 +18,7 @@ export class VoterView {
   readonly #received: Map<RegionId, { readonly record: VoterRecord; readonly atMs: number }> = new Map();
   /** A sole survivor keeps its log but may have lost committed entries, so it takes a new incarnation. */
   readonly #survivor: ReplicaId | null;
+  #announced: VoterView['announced'] | null = null;
   #cache: { readonly state: object; readonly applied: number; readonly record: VoterRecord } | null = null;
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
@@ -57,6 +58,16 @@ export class VoterView {
   /** All other regions that are known or configured, evicted ones included. */
   get otherRegions(): RegionId[] {
     return this.first.regionState.otherRegions({ withEvicted: true }).sort(compareText);
+  }
+
+  /** The voters for clients, as the same object until they change. A region that is alone is a majority before it records that. */
+  get announced(): { readonly version: number; readonly regions: readonly RegionId[] } {
+    const { version, voters } = this.set;
+    const isAlone = version === 0 && this.otherRegions.length === 0;
+    const regions = isAlone ? [this.#turn.options.region] : voters.map(({ region }) => region);
+    const known = this.#announced;
+    if (known?.version === version && known.regions.join() === regions.join()) return known;
+    return (this.#announced = { version, regions });
   }
 
   receive(from: RegionId, record: VoterRecord): void {

@@ -1,7 +1,8 @@
-import { partitionId } from '@skerry/base';
+import { partitionId, type RegionId } from '@skerry/base';
 import type { ControlOperation, VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
+import { currentRelease } from '../state/cluster-version.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -74,6 +75,18 @@ export class VotingRegions {
         answer(errorAnswer('NO_LEADER', 'partition 0 has no quorum')),
       );
     return null;
+  }
+
+  /** Any node can be contacted, and the leader of partition 0 acts on it. The other region repeats a contact that is lost. */
+  rememberedBy(region: RegionId): void {
+    const { isLeader, leader } = this.view.first;
+    if (isLeader) this.rejoin(region);
+    else if (leader !== null && (this.#turn.versions.releaseOf(leader) ?? 0) >= currentRelease)
+      this.#turn.send(leader, { kind: 'announcement', fields: { rememberedBy: region } });
+  }
+
+  rejoin(region: RegionId): void {
+    this.#changes.rejoin(region);
   }
 
   tick(): void {

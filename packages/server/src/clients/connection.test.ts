@@ -1,4 +1,4 @@
-import { encodeFrame, protocolVersion } from '@skerry/protocol';
+import { encodeFrame, nodeFeatures, protocolVersion } from '@skerry/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultClientLimits } from '../limits.ts';
 import { OpenRequests } from '../requests.ts';
@@ -26,6 +26,7 @@ beforeEach(() => {
     turn: () => nowMs,
     nextTurn: () => {},
     welcome: () => ({ kind: 'pong', nonce: 0 }),
+    features: () => nodeFeatures,
     seenVersion: () => -1,
     seenSince: () => ({ kind: 'seen', partitions: [] }),
     touched: () => {},

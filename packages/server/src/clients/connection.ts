@@ -7,7 +7,6 @@ import {
   ProtocolError,
   knowsAddedFields,
   knowsLaterTypes,
-  nodeFeatures,
   protocolVersion,
   type RefusedRequest,
   type RequestId,
@@ -25,9 +24,6 @@ import { rejection, type OpenRequests } from '../requests.ts';
 import type { ClientSocket } from './client-socket.ts';
 import { Inbox, type InboxHost } from './inbox.ts';
 import { Outbox } from './outbox.ts';
-import { releaseField } from '@skerry/replica';
-
-const ownFeatures = { ...nodeFeatures, features: [...nodeFeatures.features, releaseField] };
 
 /** Close code of a connection that the node ends for the client's fault; the reason and the goodbye say which. */
 export const goodbyeCloseCode = 4_000;
@@ -46,6 +42,8 @@ export interface ConnectionHost extends InboxHost {
   later(delayMs: number, run: () => void): void;
   /** The welcome to send now. */
   welcome(): ServerMessage;
+  /** The same object until its content changes. */
+  features(): ServerMessage;
   /** The version of the node's applied positions; -1 is older than any. */
   seenVersion(): number;
   /** The positions that changed since `version`. */
@@ -76,6 +74,7 @@ export class ClientConnection implements RequestOwner {
   #seenVersion = -1;
   #greeted = false;
   #knowsAddedFields = false;
+  #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** New requests are answered with STOPPING, and the goodbye follows the last answer. */
   #stopping = false;
@@ -142,6 +141,15 @@ export class ClientConnection implements RequestOwner {
     this.#outbox.flush();
     if (this.#outbox.low) this.#askForPage();
     if (this.#stopping) this.#leaveIfIdle();
+  }
+
+  /** Sends the node's features if the client can read them and has older ones. */
+  updateFeatures(): void {
+    const features = this.#host.features();
+    if (!this.#knowsAddedFields || this.#ended || features === this.#sentFeatures) return;
+    this.#sentFeatures = features;
+    this.#outbox.push(features);
+    this.#host.touched(this);
   }
 
   /** A message for all clients, encoded once by the caller, is sent past the answers of this turn. */
@@ -285,9 +293,8 @@ export class ClientConnection implements RequestOwner {
   }
 
   #announceFeatures(): void {
-    if (!this.#knowsAddedFields) this.#outbox.push(ownFeatures);
     this.#knowsAddedFields = true;
-    this.#host.touched(this);
+    this.updateFeatures();
   }
 
   #request(message: RequestMessage, nowMs: number): void {

@@ -161,6 +161,11 @@ export class ClientGateway implements ConnectionHost {
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
     this.#members.setRegions(entries);
     this.#sendMembers();
+    for (const connection of this.#connections) connection.updateFeatures();
+  }
+
+  features(): ServerMessage {
+    return this.#members.features;
   }
 
   /** What the node has applied; called before the answers of a turn are handed out, since they rest on it. */

@@ -1,9 +1,20 @@
 import type { NodeId, RegionId } from '@skerry/base';
-import type { Member, MembersMessage, RegionClients } from '@skerry/protocol';
-import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry } from '@skerry/replica';
+import {
+  nodeFeatures,
+  votersField,
+  type FeaturesMessage,
+  type Member,
+  type MembersMessage,
+  type RegionClients,
+} from '@skerry/protocol';
+import { releaseField, type DirectoryEntry, type NodeStatus, type RegionDirectoryEntry } from '@skerry/replica';
+
+const fixedFeatures: readonly string[] = [...nodeFeatures.features, releaseField];
 
 /** What clients are told of the cluster: the members of this region, who leads, and where other regions take clients. */
 export class MembersView {
+  /** A new object whenever the voting regions change. */
+  features: FeaturesMessage = { kind: 'features', features: fixedFeatures };
   readonly #region: RegionId;
   #members: readonly Member[] = [];
   #leaders: readonly (NodeId | null)[];
@@ -29,6 +40,9 @@ export class MembersView {
 
   /** A region that was evicted is none of the cluster's: nobody is sent there. */
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
+    const voters = entries.find(({ self }) => self)?.voters;
+    if (voters !== undefined && !this.features.features.includes(votersField(voters)))
+      this.features = { kind: 'features', features: [...fixedFeatures, votersField(voters)] };
     this.#regions = entries
       .filter(({ evicted }) => !evicted)
       .map(({ region, nodes }) => ({ region, clientUrls: urlsOf(nodes) }));

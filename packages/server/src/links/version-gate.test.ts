@@ -37,6 +37,7 @@ function start() {
     published: () => {},
     regionUp: () => {},
     regionDown: () => {},
+    rememberedBy: () => {},
   };
   const gate = new VersionGate(events, {
     log: keptLog(lines),

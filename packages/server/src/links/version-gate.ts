@@ -38,7 +38,7 @@ interface Remote {
  * 0.3 or later, and rejects a region that keeps sending heartbeats without that. Silence alone never leads to a rejection, and one such
  * frame lifts it, so the connection stays open.
  */
-export class VersionGate implements Omit<LinkEvents, 'published'> {
+export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy'> {
   readonly #events: LinkEvents;
   readonly #options: VersionGateOptions;
   readonly #remotes: Map<RegionId, Remote> = new Map();

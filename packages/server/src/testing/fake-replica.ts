@@ -123,6 +123,8 @@ export class FakeReplica implements ReplicaLike {
     this.#note({ kind: 'regionUp', region });
   }
 
+  rememberedBy(): void {}
+
   regionDown(region: RegionId): void {
     this.#note({ kind: 'regionDown', region });
   }

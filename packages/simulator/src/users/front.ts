@@ -82,7 +82,14 @@ export class Front implements ConnectionHost {
     if (directory !== null && status !== undefined) this.#members.set(directory, status);
     if (regions !== null) this.#members.setRegions(regions);
     const frame = encodeFrame([this.#members.message]);
-    for (const connection of this.#connections.keys()) connection.sendFrame(frame);
+    for (const connection of this.#connections.keys()) {
+      connection.sendFrame(frame);
+      connection.updateFeatures();
+    }
+  }
+
+  features(): ServerMessage {
+    return this.#members.features;
   }
 
   /** The process has ended. `reset`: its kernel tells the clients. */

@@ -215,12 +215,12 @@ function warnings({ name, nodes }: RegionView): Finding[] {
       .flatMap(({ warnings: all = [], linkError }) =>
         all.filter(({ what }) => linkError == null || !what.includes(linkError)),
       )
-      .map(({ what, todo }) => [what, todo]),
+      .map((warning) => [warning.what, warning]),
   );
-  return Array.from(reported, ([what, todo]) => ({
+  return Array.from(reported, ([what, { title, todo }]) => ({
     id: `placement ${name} ${what}`,
     severity: 'warning',
-    title: `Partition placement in ${name} needs attention`,
+    title: title ?? `Partition placement in ${name} needs attention`,
     effect: what,
     nextStep: todo,
     startedAtMs: null,

@@ -252,6 +252,30 @@ describe('the voting regions', () => {
     expect(valueOf(world.ask('r3', get('k')))).toBe('kept');
   });
 
+  it('are withdrawn by a rebuilt region that was alone, when any of its nodes hears that it is remembered', () => {
+    const world = new RegionsWorld({ nodes: [3, 1, 1], timing, joined: 1 });
+    const add = (by: string, region: string): unknown =>
+      world.ask(by, { kind: 'addRegion', region: regionId(region), urls: [`ws://${region}:1`] });
+    world.awaitLeaders();
+    world.ask('r1', set('k', 'kept'), majority);
+    for (const region of ['r2', 'r3']) {
+      add('r1', region);
+      add(region, 'r1');
+    }
+    untilVoters(world, 'r3', 'r1 r2 r3');
+    isolate(world, 'r1');
+    rebuild(world, 'r1');
+    expect(world.ask('r1', set('lone', 'v'), majority)).toMatchObject({ replicatedTo: ['r1'] });
+    const r1 = world.world('r1');
+    const follower = r1.names.find((name) => name !== r1.leader(0)) ?? 'n1';
+    r1.linkEvent(follower, (replica, now) => replica.rememberedBy(regionId('r2'), now));
+    world.until(() => r1.replica('n1').regions().length > 1);
+    expect(votersOf(world, 'r1')).toMatchObject({ version: 0, mayVote: false });
+    world.heal();
+    expect(valueOf(world.ask('r1', get('k'), majority))).toBe('kept');
+    untilVoters(world, 'r1', 'r1 r2 r3');
+  });
+
   it('can be forced when a majority is lost', () => {
     const world = founded({ nodes: [3, 1] });
     world.stopRegion('r2');

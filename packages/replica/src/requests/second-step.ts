@@ -6,7 +6,7 @@ import type { AnsweredCommand, CommandId } from '../state/command.ts';
 import { isLocalWrite } from '../state/commands/remove-remote.ts';
 import { valueAt } from '../state/machine.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
-import { tell, type Asker } from './waiting-writes.ts';
+import { tell, type Asker } from '../writes/waiting-writes.ts';
 
 type Operation = ClientRequest['operation'];
 export type Removal = Extract<Operation, { kind: 'delete' | 'update' | 'purge' }>;

@@ -1,0 +1,27 @@
+import { locate, type Asking } from '../admin.ts';
+import type { Session } from '../command.ts';
+import { isTypedError } from '../exit-code.ts';
+
+/** After `region add`: names the nodes of the connected region whose settings name no other region. */
+export async function warnOfUnnamedRegions({ db, terminal }: Session, added: string, asking: Asking): Promise<void> {
+  const regions = await db.regions({ signal: terminal.interrupted }).catch((error: unknown) => {
+    // The region has been added whatever else went wrong.
+    if (isTypedError(error)) return [];
+    throw error;
+  });
+  const own = regions.find(({ state }) => state === 'self');
+  if (own === undefined) return;
+  const lacking = await Promise.all(
+    own.nodes.map(async (node) => {
+      const located = await locate({ region: own.region, ...node }, asking);
+      const status = 'problem' in located ? {} : (located.status as { readonly configuredRegions?: readonly string[] });
+      return status.configuredRegions?.length === 0 ? [node.node] : [];
+    }),
+  );
+  const names = lacking.flat().join(', ');
+  if (names === '') return;
+  terminal.err(
+    `Warning: the settings of ${names} name no other region. If ${own.region} is rebuilt with them, it is a majority by ` +
+      `itself until another region reaches it. Add ${added} to the setting "regions", and restart the nodes one at a time.\n`,
+  );
+}
