@@ -23,6 +23,7 @@ import type { StoredLog } from './group/stored-log.ts';
 import { ReadAhead } from './offline/read-ahead.ts';
 import { Reads, type WaitingRead } from './group/reads.ts';
 import { Staleness } from './group/staleness.ts';
+import { recordResignation } from './group/sole-survivor.ts';
 import { SnapshotReceiver } from './group/snapshot-receiver.ts';
 import { SnapshotSender } from './group/snapshot-sender.ts';
 import { clusterVersionIn, decodeBatch } from './state/batch.ts';
@@ -93,6 +94,8 @@ export class Partition implements OfflineCore {
   #storageHealthy = true;
   #snapshotInstalled = false;
   #lastPruneMs = 0;
+  /** The term in which this node was last elected. */
+  #ledTerm = 0;
 
   constructor({ id, turn, clock, host, events }: PartitionOptions) {
     this.id = id;
@@ -470,8 +473,11 @@ export class Partition implements OfflineCore {
     if (wasLeader && !isLeader) {
       this.proposals.resigned();
       this.links.resigned();
+      const { commit, lastIndex } = this.raft.status();
+      if (lastIndex > commit) recordResignation(this.turn, this.id, { term: this.#ledTerm, commit });
     }
     if (!wasLeader && isLeader) {
+      this.#ledTerm = this.raft.status().term;
       this.proposals.elected();
       this.links.elected();
     }

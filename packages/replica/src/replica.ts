@@ -28,6 +28,7 @@ import { startRecording, type OpenRecording } from './stored-values.ts';
 import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
 import { Transactions } from './transactions/transactions.ts';
+import { randomWriter } from './turn/restored.ts';
 import { Turn } from './turn/turn.ts';
 import { partitionMetrics } from './admin/metrics.ts';
 import { Watches } from './reads/watches.ts';
@@ -159,10 +160,12 @@ export class Replica {
     const { slices, restored, options } = this.#turn;
     const partitions = this.#partitions;
     for (let id = 0; id < slices.count; id++) partitions.push(this.#open(id as PartitionId));
-    if (options.restoredAs === undefined) return;
+    // A sole survivor may lack entries that other regions already have, exactly as a backup does.
+    const writer = options.restoredAs ?? (options.isSoleVoter === true ? randomWriter(options.random) : null);
+    if (writer === null) return;
     const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
     const terms = partitions.map(({ raft }) => raft.status().term);
-    restored.note(options.restoredAs, logs, terms);
+    restored.note(writer, logs, terms);
     this.#quorumless.beginAnew();
   }
 

@@ -1,10 +1,8 @@
 import { nodeId, type NodeId } from '@skerry/base';
-import { logIndex, simpleConfig, type ConfigState, type MemberChange, type Raft } from '@skerry/raft';
+import { simpleConfig, type ConfigState, type MemberChange, type Raft } from '@skerry/raft';
 import type { PartitionCore } from './core.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { StoredLog } from './stored-log.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
-import type { StateMachine } from '../state/state-machine.ts';
 
 /**
  * The configuration of a node that has none yet: a group of somebody else, so it neither votes for itself nor
@@ -15,21 +13,6 @@ export const joiningConfig: ConfigState = simpleConfig([nodeId('joining')]);
 /** The node is yet to be told who the members are, and to be given their state. */
 export function isJoining({ voters }: ConfigState): boolean {
   return voters.some((voter) => joiningConfig.voters.includes(voter));
-}
-
-/**
- * Makes `node` the only voter, without an entry that says so: those who would have to agree are gone. Watchers start over, since
- * their cursors may come from what only the others had.
- */
-export function standAlone(state: StateMachine, log: StoredLog, node: NodeId): void {
-  state.header.config = simpleConfig([node]);
-  state.trimFeed(state.applied);
-  // A change of members that was on its way would bring those back who are gone, and it needs their votes.
-  const open = log.entries(logIndex(state.applied + 1), logIndex(log.lastIndex() + 1), Number.POSITIVE_INFINITY);
-  const change = open.findIndex(({ kind }) => kind === 'config');
-  if (change < 0) return;
-  const data = new Uint8Array();
-  log.append(open.slice(change).map((entry) => (entry.kind === 'config' ? { ...entry, kind: 'noop', data } : entry)));
 }
 
 /** Sooner known than that nothing was heard from them: a reset connection tells at once. */

@@ -1,6 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import { simpleConfig, Raft, term, logIndex, type SnapshotMeta } from '@skerry/raft';
-import { joiningConfig, standAlone } from './membership.ts';
+import { joiningConfig } from './membership.ts';
+import { standAlone } from './sole-survivor.ts';
 import { isForgotten, StoredLog } from './stored-log.ts';
 import { isPlacedElsewhere } from '../state/cluster/placement.ts';
 import { StateMachine } from '../state/state-machine.ts';
@@ -36,7 +37,7 @@ export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => Sna
   const log = new StoredLog(store, id, { initial, newestSnapshot });
   const isMissing = id >= slices.roots && state.applied === 0;
   if (options.isSoleVoter === true && !isMissing && !isPlacedElsewhere(store, id, options.node))
-    standAlone(state, log, options.node);
+    standAlone(turn, id, { state, log });
   // After a crash between the two: what the log has not, the feed has not either.
   state.trimFeed(log.firstIndex() - 1);
   const hardState = log.hardState() ?? { term: term(initial.term), vote: null, commit: logIndex(initial.index) };

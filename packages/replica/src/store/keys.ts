@@ -13,6 +13,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * | `m/history` | this node founded its region with history |
  * | `m/slices` | once a partition has split: which keys each has, as far as this node knows |
  * | `r/P/hard`, `r/P/log`, `r/P/gen`, `r/P/life` | raft's hard state; the point up to which the log was compacted; the active generation; how often the node began to leave the group |
+ * | `r/P/resigned` | the term and commit index at which this node last stopped leading with uncommitted entries |
  * | `l/P/INDEX` | log entry with its hash chain |
  * | `w/P/NUMBER` | pending writes that this node got in one turn |
  * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `I/NAME` result by idempotency key, `J/TIME/NAME` its expiry, `Iv/NAME` value that such results share, `Ir/NAME` its references, `Ib/` their total size, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `L/KEY` lock delay, `M/TIME/KEY` its end, `N/` session index, `t/PAGE` receipts, `t/PAGE/k` their keys, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `f/p/KEY` purge of values in the feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out, `r/CLIENT/PAGE` old numbers of a session, `H/REVISION` chunk of the history, `K/KEY\0REVISION` its index, `D/PREFIX` latest deletion without a tombstone, `P/KEY` purge, `m` records that a split took away are still here |
@@ -47,6 +48,7 @@ export interface RaftKeys {
   readonly log: string;
   readonly generation: string;
   readonly life: string;
+  readonly resignation: string;
   readonly entry: (index: number) => string;
   readonly entriesFrom: string;
   readonly entriesTo: string;
@@ -59,6 +61,7 @@ export function raftKeys(partition: PartitionId): RaftKeys {
     log: `r/${p}/log`,
     generation: `r/${p}/gen`,
     life: `r/${p}/life`,
+    resignation: `r/${p}/resigned`,
     entry: (index) => `l/${p}/${hex(index, 12)}`,
     entriesFrom: `l/${p}/`,
     entriesTo: `l/${p}0`,

@@ -87,7 +87,7 @@ export interface ReplicaOptions {
   readonly partitionCount: number;
   /** Voters of a cluster that is made now; null on a node that joins one. Ignored when the storage has a state. */
   readonly bootstrap: readonly NodeId[] | null;
-  /** The other voters are given up: from now on this node is the only one, with what it has. Default false. */
+  /** The other voters are given up: from now on this node is the only one. It recovers like a restored node. Default false. */
   readonly isSoleVoter?: boolean;
   /** The region is created again after its data was lost. Default false. */
   readonly isNewRegion?: boolean;

@@ -1,4 +1,4 @@
-import type { PartitionId, ReplicaId } from '@skerry/base';
+import { randomHex, replicaId, type PartitionId, type Random, type ReplicaId } from '@skerry/base';
 import { decoded, encoded, count, record, list, replica } from '../state/record.ts';
 import { restoredKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
@@ -14,9 +14,13 @@ const layout = record<{ readonly writer: ReplicaId; readonly logs: readonly LogO
   logs: list(record<LogOnDisk>({ origin: replica, lastDot: count })),
 });
 
+export function randomWriter(random: Random): ReplicaId {
+  return replicaId(Number.parseInt(randomHex(random, 6), 16));
+}
+
 /**
- * What a node remembers of the last start at which it was told that its folder is a backup. It and its region had given more names than the
- * folder says, and other regions may have them: so the node writes under another name, and the logs of the backup go no further.
+ * What a node remembers of its last start from a backup or as a sole survivor. The region may have used more dots and log numbers than the
+ * data directory shows, and other regions may have them. The node therefore takes a new writer ID, and the stored region logs end.
  */
 export class Restored {
   /** Under which this node numbers its quorum-less writes. */

@@ -1,7 +1,6 @@
 import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { originOf } from '../state/regions/region-log.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { compareSets, isCounting, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
@@ -16,16 +15,12 @@ export class VoterView {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #received: Map<RegionId, { readonly record: VoterRecord; readonly atMs: number }> = new Map();
-  /** A sole survivor keeps its log but may have lost committed entries, so it takes a new incarnation. */
-  readonly #survivor: ReplicaId | null;
   #announced: VoterView['announced'] | null = null;
   #cache: { readonly state: object; readonly applied: number; readonly record: VoterRecord } | null = null;
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
     this.#turn = turn;
     this.#partitions = partitions;
-    const { region, replica, isSoleVoter } = turn.options;
-    this.#survivor = isSoleVoter === true ? originOf(region, this.first.id, `${replica}/${turn.now.wallMs}`) : null;
   }
 
   /** Partition 0, which every node hosts. */
@@ -46,9 +41,7 @@ export class VoterView {
     const { stored } = this;
     const current = this.first.state.header.origin;
     const origin = this.#turn.restored.has(current) ? unknown : current;
-    const survivor = stored.set.version > 0 ? this.#survivor : null;
-    if (stored.origin === origin && (survivor ?? stored.incarnation) === stored.incarnation) return stored;
-    return { ...noVoterRecord, origin, incarnation: survivor ?? origin, set: stored.set };
+    return stored.origin === origin ? stored : { ...noVoterRecord, origin, incarnation: origin, set: stored.set };
   }
 
   get set(): VoterSet {

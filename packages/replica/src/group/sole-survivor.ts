@@ -1,0 +1,45 @@
+import type { PartitionId } from '@skerry/base';
+import { logIndex, simpleConfig, type Entry } from '@skerry/raft';
+import { count, decoded, encoded, record } from '../state/record.ts';
+import type { StateMachine } from '../state/state-machine.ts';
+import { raftKeys } from '../store/keys.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { StoredLog } from './stored-log.ts';
+
+/** The end of a leadership. The node has acknowledged no entry of that term after `commit`. */
+interface Resignation {
+  readonly term: number;
+  readonly commit: number;
+}
+
+const resignationLayout = record<Resignation>({ term: count, commit: count });
+
+/** The stored commit index lags, so without this record a sole survivor cannot tell which of its last entries were acknowledged. */
+export function recordResignation({ store }: Turn, id: PartitionId, resignation: Resignation): void {
+  store.put(raftKeys(id).resignation, encoded(resignationLayout, resignation));
+}
+
+/**
+ * Makes this node the only voter without a log entry, because the voters that would have to agree are gone. The node then commits
+ * its whole log, so this first blanks the entries that must not take effect.
+ */
+export function standAlone(
+  { store, options }: Turn,
+  id: PartitionId,
+  { state, log }: { readonly state: StateMachine; readonly log: StoredLog },
+): void {
+  state.header.config = simpleConfig([options.node]);
+  state.trimFeed(state.applied);
+  const open = log.entries(logIndex(state.applied + 1), logIndex(log.lastIndex() + 1), Number.POSITIVE_INFINITY);
+  const resigned = decoded(resignationLayout, store.get(raftKeys(id).resignation));
+  const commit = Math.max(resigned?.commit ?? 0, log.hardState()?.commit ?? 0);
+  // A successor may have committed other writes under the same dots. Other regions have those, and a merge would discard them.
+  const mayBeReplaced = state.header.regions.size > 0 && open.at(-1)?.term === resigned?.term;
+  // A change of members would bring back the voters that are gone, and need their votes.
+  const isVoid = ({ kind, index, term }: Entry): boolean =>
+    kind === 'config' || (mayBeReplaced && term === resigned?.term && index > commit);
+  const first = open.findIndex(isVoid);
+  if (first < 0) return;
+  const data = new Uint8Array();
+  log.append(open.slice(first).map((entry) => (isVoid(entry) ? { ...entry, kind: 'noop', data } : entry)));
+}
