@@ -90,8 +90,10 @@ async function untilChanged(request: ConsulRequest, interval: KeyInterval, optio
   // A node without a leader would miss changes. The read that follows tells the client so, unless it may be stale.
   const { consistent, orStale } = rangeOf(request, interval, options);
   const needsLeader = consistent && orStale !== true;
+  // An index above that of the interval may come from a history that a restore has replaced. A watch from there ends as compacted.
+  const after = index < options.index ? Math.min(options.index, revision) : revision;
   await request.node.block(
-    { kind: 'changes', ...interval, fromRevision: revision + 1, keysOnly: true, filtered: true },
+    { kind: 'changes', ...interval, fromRevision: after + 1, keysOnly: true, filtered: true },
     Math.max(0, options.waitMs - (performance.now() - startedMs)),
     (page) => page.kind !== 'changes' || page.events.length > 0 || (needsLeader && page.behind === true),
   );

@@ -49,6 +49,7 @@ export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
   storedEntries,
+  storedLockRules,
   storedPartitions,
   type OpenRecording,
   type StoredEntry,

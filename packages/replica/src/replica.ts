@@ -1,6 +1,7 @@
 import { assert, type Latency, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
+import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
 import { Upgrade } from './admin/upgrade.ts';
 import { Growth } from './admin/growth.ts';
 import { seenOfRoots } from './admin/seen-of-roots.ts';
@@ -76,6 +77,8 @@ export class Replica {
   #conflictsDropped = 0;
   readonly #underWay: { readonly id: number; readonly sinceMs: number }[] = [];
   #isStorageHealthy = true;
+  /** The state of partition 0 includes the region's first entry. */
+  #isFounded: boolean;
   /** The other partitions were last woken for this history setting of partition 0. */
   #historyGeneration = 0;
   readonly #saves: SaveSchedule;
@@ -95,6 +98,7 @@ export class Replica {
     this.#quorumless = new Quorumless(this.#turn, this.#clock);
     this.#saves = new SaveSchedule(options, now.monoMs);
     this.#openAll();
+    this.#isFounded = this.#host.regionState.header.origin !== 0;
     this.#places = new Places(this.#turn, this.#partitions, {
       onAway: (partition) => this.#router.moveAway(partition),
       onHeardOf: (slice) => this.#splits.heardOf(slice),
@@ -179,6 +183,7 @@ export class Replica {
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
         if (partition.id === 0) {
+          this.#noteFounding(partition);
           this.#announceHistory();
           this.#upgrade.applied();
         }
@@ -188,6 +193,8 @@ export class Replica {
         this.#conflictsDropped += batch.conflictsDropped;
       },
       onInstalled: (partition) => {
+        // The peers tell this node the epoch, which is 0 if an earlier release created the region.
+        if (partition.id === 0) this.#isFounded = partition.state.header.origin !== 0;
         this.#watches.installed(partition);
         this.#upgrade.applied();
         this.#regions.changed();
@@ -204,6 +211,12 @@ export class Replica {
       onTopology: () => this.#admin.topologyChanged(),
     };
     return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events });
+  }
+
+  #noteFounding({ state: { header } }: Partition): void {
+    if (this.#isFounded || header.origin === 0) return;
+    this.#isFounded = true;
+    this.#turn.epoch.founded(header.origin);
   }
 
   #announceHistory(): void {
@@ -279,6 +292,19 @@ export class Replica {
     if (partition === undefined || !slices.has(partition.id) || !this.#places.isFor(partition.id, message)) return;
     if (message.kind === 'progress') return this.#regions.progress.receive(partition.id, message);
     if (!this.#keyReads.receive(partition, from, message)) partition.receive(from, message);
+  }
+
+  /** The words that this node adds to its handshake, for the {@link acceptsReplacement} of its peers. */
+  admissionWords(): string[] {
+    return this.#admin.replacements.words();
+  }
+
+  /** True if a peer that was known with another data directory may connect all the same. `words` are those of its handshake. */
+  acceptsReplacement(
+    peer: { readonly node: NodeId; readonly replica: ReplicaId },
+    words: ReadonlySet<string>,
+  ): boolean {
+    return this.#admin.replacements.accept(peer, words, this.#admin.members);
   }
 
   /** A connection to `node` is up. `features` are the words of its handshake. */
@@ -370,6 +396,12 @@ export class Replica {
   declareFirstRegion(now: Now): void {
     this.#turn.now = now;
     this.#regions.synchronization.declare();
+  }
+
+  /** An operator is about to restore a backup into this empty region. */
+  prepareRestore(restore: BackupRestore, now: Now): void {
+    this.#turn.now = now;
+    skipEarlierRevisions(this.#partitions[0] as Partition, this.#admin, restore);
   }
 
   /** The voting regions as this node has applied them. Unlike the `voters` operation, this needs no quorum and may be stale. */

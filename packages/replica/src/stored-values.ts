@@ -1,9 +1,12 @@
-import { compareText, partitionId } from '@skerry/base';
+import { compareText, partitionId, type RegionId } from '@skerry/base';
 import type { ConflictEntry, ListEntry } from '@skerry/api';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import type { StorageReader } from './ports/storage.ts';
 import { ownerOf } from './state/header.ts';
+import { leasedBy } from './state/leases/lease-owner.ts';
 import { decodeLease } from './state/leases/leases.ts';
+import { mergeRules } from './state/lock-regions/record.ts';
+import { lockRecordsIn } from './state/lock-regions/stored.ts';
 import { decodeKeyRecord } from './state/values/key-record.ts';
 import { conflictEntry, decodeConflict } from './state/values/ledger.ts';
 import { Recording, type RecordedKey } from './state/recording.ts';
@@ -37,6 +40,9 @@ export function storedPartitions(view: StorageReader): StoredPartition[] {
   }));
 }
 
+/** Stands for a lease of another region, whose name is not replicated. */
+const remoteLease = 'remote';
+
 /** A key with its value; `lease` is the lease that will delete it. A session that only releases the key does not count. */
 export type StoredEntry = ListEntry & { readonly lease: string | null };
 
@@ -52,7 +58,8 @@ export function* storedEntries(
   );
   const records = scanOver(view, range, [...over.keys()].sort(compareText).values(), (key) => over.get(key) ?? null);
   for (const { key: storageKey, value: record } of records) {
-    const { value, lease } = decodeKeyRecord(record);
+    const decoded = decodeKeyRecord(record);
+    const { value, lease } = decoded;
     const shown = viewOf(value);
     const key = storageKey.slice(keys.userFrom.length);
     if (shown === null || !owns(key)) continue;
@@ -63,9 +70,20 @@ export function* storedEntries(
       version: stampToText(valueStamp(value)),
       ...split(shown),
       ...flagsOf(value),
-      lease: outlives ? null : lease,
+      lease: outlives ? null : (lease ?? (leasedBy(key, decoded) === null ? null : remoteLease)),
     };
   }
+}
+
+/** The lock-region rules whose prefixes start with `prefix`, including those that are not in effect yet. */
+export function storedLockRules(
+  view: StorageReader,
+  { keys }: StoredPartition,
+  prefix: string,
+): { readonly prefix: string; readonly region: RegionId }[] {
+  return mergeRules(lockRecordsIn(view, keys).map(({ rules }) => rules)).flatMap(({ prefix: own, region }) =>
+    region !== null && own.startsWith(prefix) ? [{ prefix: own, region }] : [],
+  );
 }
 
 /** The ledger, the oldest record first. */

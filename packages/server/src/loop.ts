@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { Latency, type NodeId } from '@skerry/base';
 import type {
+  Answer,
   ClientRequest,
   DirectoryEntry,
   Effects,
@@ -167,6 +168,12 @@ export class TurnLoop {
 
   declareFirstRegion(): void {
     this.#event((now) => this.#replica.declareFirstRegion(now));
+  }
+
+  prepareRestore(savedAtMs: number, timeoutMs: number): Promise<Answer> {
+    return new Promise((answer) => {
+      this.#event((now) => this.#replica.prepareRestore({ savedAtMs, timeoutMs, answer }, now));
+    });
   }
 
   /** Stops the loop as if the replica had thrown `cause`. */

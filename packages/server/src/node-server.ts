@@ -219,7 +219,7 @@ export class NodeServer {
   /** What this node tells its peers of itself, at the moment. */
   get features(): readonly string[] {
     const version = `cluster-version=${releaseText(this.#replica?.clusterVersion ?? previousRelease)}`;
-    const words = [...handshakeWords, version, ...this.#frontEnds.words];
+    const words = [...handshakeWords, version, ...this.#frontEnds.words, ...(this.#replica?.admissionWords() ?? [])];
     if (this.#mesh === null && this.#bootstrapCheck !== null) return [...words, this.#bootstrapCheck.word];
     if (!this.#joins) return words;
     return [...words, emptyWords.waits, ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : [])];
@@ -286,6 +286,7 @@ export class NodeServer {
       contacts: contactsOf(config),
       incarnations: new Incarnations(storage),
       isMember: (node) => mayBeMember(node, replica.status(), this.#directory),
+      isReplacement: (hello, theirs) => replica.acceptsReplacement(hello, theirs),
       clusterVersion: () => replica.clusterVersion,
       limits: config.peerLimits,
       events: {

@@ -13,6 +13,7 @@ import { usableAddresses, addressFields } from '../turn/addresses.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { Removal } from './removal.ts';
+import { Replacements } from './replacements.ts';
 import { parentOf } from '../state/slice.ts';
 
 type AdminOperation = Extract<ControlOperation, { kind: 'transferLeadership' | 'changeMembers' }>;
@@ -30,6 +31,7 @@ const nothingHere = { role: 'elsewhere', commit: 0, applied: 0, firstIndex: 0, l
 
 /** The member directory, its changes, hand-over of leadership, and the node's status. */
 export class Admin {
+  readonly replacements: Replacements;
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
@@ -45,11 +47,13 @@ export class Admin {
     this.#partitions = partitions;
     this.#places = places;
     this.#removal = new Removal(turn, partitions);
+    this.replacements = new Replacements(turn, partitions, places);
   }
 
   membersChanged(): void {
     for (const member of this.#directory) this.#before.set(member.node, member);
     this.#directory = this.#partitions[0]?.state.members.all() ?? [];
+    this.replacements.membersChanged(this.#directory);
     const table = this.#partitions[0]?.state.placement.table() ?? null;
     this.#places.setTable(table, this.#directory);
     // A half stays where it came about until the table has it.
@@ -89,7 +93,7 @@ export class Admin {
       const isVoter = config?.voters.includes(node) ?? !learner;
       return {
         node,
-        replica: this.#incarnationInForce(member),
+        replica: this.replacements.acceptedAs(node) ?? this.#incarnationInForce(member),
         ...usableAddresses(member),
         role: isVoter ? 'voter' : 'learner',
       };
@@ -128,6 +132,7 @@ export class Admin {
     if (now.monoMs - this.#lastAnnounceMs < retryEveryMs) return;
     this.#lastAnnounceMs = now.monoMs;
     this.#removal.tick(this.#directory);
+    this.replacements.tick(this.#directory);
     const known = this.#directory.find(({ node }) => node === options.node);
     if (known === undefined || (known.replica !== null && known.replica !== options.replica)) return;
     const { table } = this.#places;

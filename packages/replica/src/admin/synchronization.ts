@@ -60,18 +60,9 @@ export class Synchronization {
 
   declare(): void {
     if (this.#turn.isSynchronized) return;
-    if (this.#turn.epoch.value === 0 && this.#wasRebuilt()) this.#turn.epoch.begin();
     this.#turn.isSynchronized = true;
     this.#store();
     for (const node of this.#turn.connected) this.peerUp(node);
-  }
-
-  /** Another region has sent a log that this region wrote in an earlier life. */
-  #wasRebuilt(): boolean {
-    const { region: own } = this.#turn.options;
-    return this.#parts.partitions.some(({ state: { header } }) =>
-      [...header.origins].some(([origin, { region }]) => region === own && origin !== header.origin),
-    );
   }
 
   /** A node that joins may lack the configuration of its region, so only a member decides this. */

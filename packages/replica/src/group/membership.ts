@@ -82,12 +82,14 @@ export class Membership {
   /**
    * A leader that was removed does not learn of it if it was cut off at that moment: from then on partition 0 sends it nothing,
    * and it would lead this group for ever. So a member takes over.
+   *
+   * The leader of partition 0 always knows the current members. If this node does not list it, this node has missed its addition.
    */
   takeOver(): void {
-    const { turn, config, raft, leader } = this.#partition;
+    const { id, turn, config, raft, leader } = this.#partition;
     const place = this.#wanted.findIndex(({ node }) => node === turn.options.node);
     const isStranger = leader !== null && place >= 0 && this.#wanted.every(({ node }) => node !== leader);
-    if (!isStranger || !config.voters.includes(turn.options.node)) {
+    if (id === 0 || !isStranger || !config.voters.includes(turn.options.node)) {
       this.#strangerSinceMs = null;
       return;
     }

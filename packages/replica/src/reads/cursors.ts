@@ -7,6 +7,8 @@ import type { Turn } from '../turn/turn.ts';
 export type CursorPositions = (number | null)[];
 
 const index = /^[0-9a-z]{1,10}$/;
+/** A new region issues such cursors until it has an epoch. Its first leader's empty entry has index 2, so they precede all data. */
+const beforeFirstWrite = /:[12](\.[12])*$/;
 
 /** `REGION:INDEX.INDEX…`, followed by `_INDEX.INDEX…` for partitions that splits have created. */
 export function formatCursor(region: RegionId, positions: Readonly<CursorPositions>, { roots }: Slices): string {
@@ -19,15 +21,17 @@ export function formatCursor(region: RegionId, positions: Readonly<CursorPositio
   return ofHalves.length === 0 ? ofRoots : `${ofRoots}_${ofHalves.join('.')}`;
 }
 
-/** Appends `@EPOCH` in a region that was recovered. */
+/** Appends `@EPOCH`, unless the epoch is 0. */
 export function withEpoch(cursor: string, turn: Turn): string {
   const { value } = turn.epoch;
   return value === 0 ? cursor : `${cursor}@${value.toString(36)}`;
 }
 
-/** The cursor's indices may name entries that a recovery has replaced. */
+/** The cursor's indices may name entries of an earlier life of the region. */
 export function isFromOtherEpoch(cursor: string | null, { epoch }: Turn): boolean {
-  return cursor !== null && (cursor.split('@')[1] ?? '0') !== epoch.value.toString(36);
+  return (
+    cursor !== null && !beforeFirstWrite.test(cursor) && (cursor.split('@')[1] ?? '0') !== epoch.value.toString(36)
+  );
 }
 
 /** null: not a cursor of this region. Both halves of a split continue their parent's indices, so an earlier cursor is valid for both. */

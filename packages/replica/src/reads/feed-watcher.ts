@@ -43,6 +43,8 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   readonly scope: ReadonlySet<PartitionId> | null;
   /** The state that is being sent; null: it follows the changes. */
   state: WatchState | null = null;
+  /** Its positions come from a cursor, and not from this node's own state. */
+  isResumed = false;
   readonly #host: FeedHost;
   /** By partition: changes of entries up to here were sent, or are in `news`. */
   #positions: CursorPositions;
@@ -96,6 +98,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
    * leader, it comes from a history that was lost, as in a restore, and waiting for its index would skip changes.
    */
   verifyCursor(): void {
+    this.isResumed = true;
     const { slices } = this.#host.turn;
     const positions = this.#positions;
     const splitting: Set<number> = new Set();
@@ -143,6 +146,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     this.isReplaying = false;
     this.isWaiting = false;
     this.#awaitsSplit = false;
+    this.isResumed = false;
     this.state?.close();
     this.state = new WatchState(
       this,

@@ -58,9 +58,10 @@ function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answe
       `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${facts.oldestRevision}, from ${isoTime(facts.baseMs)}`,
     );
   const asked = operation.revision ?? reader.revisionAt(timeMs ?? 0);
-  const isLost = asked < facts.restoredRevision && asked > facts.restoredRevision - restoreGap;
+  const lastKept = state.header.revisionBeforeRestore ?? facts.restoredRevision - restoreGap;
+  const isLost = asked > lastKept && asked < facts.restoredRevision;
   if (isLost)
-    return errorAnswer('REVISION_UNKNOWN', `revision ${asked} is not in the backup that this region was restored from`);
+    return errorAnswer('REVISION_UNKNOWN', `revision ${asked} was lost when this region was restored or rebuilt`);
   if (asked > facts.revision)
     return errorAnswer('REVISION_UNKNOWN', `revision ${asked} does not exist yet; the latest one is ${facts.revision}`);
   const revision = Math.max(asked, facts.oldestRevision);

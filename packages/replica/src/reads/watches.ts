@@ -212,8 +212,8 @@ export class Watches {
   flush(): void {
     if (this.#epoch !== this.#turn.epoch.value) {
       this.#epoch = this.#turn.epoch.value;
-      // A node can learn of a recovery after it has accepted cursors from before it.
-      for (const watcher of this.#ofFeed.all) if (watcher.state === null) watcher.beginReset();
+      // A node can learn the epoch after it has accepted cursors of an earlier one.
+      for (const watcher of this.#ofFeed.all) if (watcher.isResumed && watcher.state === null) watcher.beginReset();
     }
     for (const watcher of [...this.#due]) {
       this.#sendPage(watcher);

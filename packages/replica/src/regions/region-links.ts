@@ -11,6 +11,7 @@ import { Announcements, type AnnouncementMessage } from './announcements.ts';
 import { Comparisons } from './comparisons.ts';
 import { Returns } from './returns.ts';
 import { ExchangeAnswers } from './exchange-answers.ts';
+import { EarlierLives } from './earlier-lives.ts';
 import { Exchange } from './exchange.ts';
 import { Heard } from './heard.ts';
 import { LogReceiver } from './log-receiver.ts';
@@ -50,6 +51,7 @@ export class RegionLinks {
   readonly #comparisons: Comparisons;
   readonly #logSender: LogSender;
   readonly #returns: Returns;
+  readonly #earlierLives: EarlierLives;
   readonly #lostLogs: LostLogs;
   /** Reports that wait until this region has applied all that the other one had written, oldest first, at most two. */
   readonly #reports: Map<RegionId, RegionReport[]> = new Map();
@@ -82,6 +84,7 @@ export class RegionLinks {
     this.outbound = new Outbound(partition, { heard: this.heard, send });
     this.#lostLogs = new LostLogs(partition, this.heard, send);
     this.#returns = new Returns(partition, this.announcements, send);
+    this.#earlierLives = new EarlierLives(partition);
   }
 
   elected(): void {
@@ -255,6 +258,7 @@ export class RegionLinks {
   /** Proposes what came. */
   takeIn(): void {
     const { isLeader, proposals } = this.#partition;
+    if (isLeader) this.#earlierLives.proposeIfDue();
     // A type may answer an entry with a write.
     if (isLeader && !proposals.isLogOver) this.logReceiver.flush(this.#isAwaited);
   }
@@ -324,6 +328,7 @@ export class RegionLinks {
     const { state, isLeader, id } = this.#partition;
     if (state.regions.isOut(from)) this.heard.forget(from);
     else this.heard.heartbeat(from, message);
+    this.#earlierLives.heard(message.positions);
     if (!isLeader) return;
     this.#tellFollowers(from, frame);
     const record = state.header.regions.get(from);

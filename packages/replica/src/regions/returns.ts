@@ -148,9 +148,10 @@ export class Returns {
     this.#partition.linkCounters.setBacks++;
     const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
     const keptDots = turn.restored.keptDots(this.#partition.id, origin);
-    const isRestored = proposals.isLogOver && state.header.history.generation > 0;
-    const skip = isRestored ? [{ kind: 'historyRestored', origin } as const] : [];
-    if (proposals.proposeTogether([...commands, ...skip, { kind: 'nextLog', ended: origin, at, keptDots }]))
-      this.#ending = origin;
+    const skip = state.header.history.generation > 0 ? [{ kind: 'historyRestored', origin } as const] : [];
+    if (!proposals.proposeTogether([...commands, ...skip, { kind: 'nextLog', ended: origin, at, keptDots }])) return;
+    this.#ending = origin;
+    // Nodes that were restored without `--restored` have kept the epoch of the lost history.
+    if (!proposals.isLogOver) turn.epoch.begin();
   }
 }

@@ -89,6 +89,7 @@ it('a cursor from a history that was lost in a restore leads to a reset', () => 
   const world = new World({ nodeCount: 1 });
   world.awaitLeader();
   write(world, set('kept', '1'));
+  world.run(10);
   const backup = world.backup('n1');
   for (let i = 0; i < 10; i++) write(world, set('lost', `${i}`));
   const { cursor } = world.settle(world.call('n1', watchAll(null))) as WatchAnswer;
@@ -132,6 +133,23 @@ describe('after a recovery has reused log indices', () => {
         expect(resumes(world, name, old).reset, name).toBeDefined();
         expect(resumes(world, name, fresh).reset, name).toBeUndefined();
       }
+    }
+  });
+
+  it.each([1, 3])('a region of %i nodes that is created again resets the cursors of its earlier life', (nodeCount) => {
+    const world = new World({ nodeCount });
+    writeMany(world, 'lost', 3);
+    const old = cursorAt(world, 'n1');
+    for (const name of world.names) world.wipe(name);
+    for (const name of world.names) world.start(name);
+    const [early, live] = [world.call('n1', watchAll(old)), world.call('n1', watchAll(null))];
+    writeMany(world, 'new', 10);
+    const fresh = cursorAt(world, 'n1');
+    expect([hasState(early), hasState(live)]).toEqual([true, false]);
+    for (const name of world.names) {
+      // The second cursor has the form that 0.3 issued.
+      for (const cursor of [old, old.split('@')[0]!]) expect(resumes(world, name, cursor).reset, name).toBeDefined();
+      expect(resumes(world, name, fresh).reset, name).toBeUndefined();
     }
   });
 
@@ -249,7 +267,7 @@ describe('a split', () => {
     for (const key of [stays, goes]) write(world, set(key, 'new'), leader);
     split(world, 2, leader);
     const { cursor: after } = world.settle(world.call(leader, watchAll(null))) as WatchAnswer;
-    const watch = world.call(lagging, watchAll(`${before}_${after.split('_')[1]}`));
+    const watch = world.call(lagging, watchAll(`${before.split('@')[0]}_${after.split('_')[1]}`));
     world.passes = () => true;
     world.until(() => isSplit(world, 2));
     world.run(200);

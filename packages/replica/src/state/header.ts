@@ -115,6 +115,8 @@ interface MergedAhead {
   readonly positions: Positions;
   /** The Raft index of the last such merge. */
   readonly index: number;
+  /** The last revision before `history.restoredRevision`. Absent: it is `restoreGap` lower. */
+  revisionBeforeRestore?: number | undefined;
 }
 
 /**
@@ -184,13 +186,14 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
   };
 }
 
-type TaggedFields = Pick<StateHeader, 'clusterVersion' | 'voters' | 'ahead' | 'uncompared'>;
+type TaggedFields = Pick<StateHeader, 'clusterVersion' | 'voters' | 'revisionBeforeRestore' | 'ahead' | 'uncompared'>;
 
 const taggedFields = tagged<TaggedFields>({
   clusterVersion: [1, clusterVersionLayout],
   voters: [2, voterRecordLayout],
   ahead: [8, record<MergedAhead>({ positions: positionsLayout, index: count })],
   uncompared: [9, map(region, count)],
+  revisionBeforeRestore: [6, count],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

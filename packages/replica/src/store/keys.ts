@@ -6,7 +6,8 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * | key | record |
  * | --- | --- |
  * | `m/node` | last dot and stamp of this replica |
- * | `m/epoch` | once the region was recovered from a disaster: the epoch of its watch cursors |
+ * | `m/epoch` | the epoch of the region's watch cursors |
+ * | `m/admitted` | an index of partition 0 at which all groups had admitted this data directory |
  * | `m/features` | only 0.3 uses it: the features that members and other regions last announced |
  * | `m/version` | the highest cluster version that this node knows, and whether this release created its region |
  * | `m/synchronized` | whether the region has synchronized with another one, as far as this node knows |
@@ -23,6 +24,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  */
 export const nodeRecordKey = 'm/node';
 export const epochKey = 'm/epoch';
+export const admittedKey = 'm/admitted';
 export const versionKey = 'm/version';
 export const synchronizedKey = 'm/synchronized';
 export const restoredKey = 'm/restored';

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, type NodeId } from '@skerry/base';
+import { ByteReader, ByteWriter, type NodeId, type ReplicaId } from '@skerry/base';
 import { epochKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { PeerMessage } from './peer-message.ts';
@@ -12,12 +12,15 @@ interface EpochHost {
   send(to: NodeId, message: PeerMessage): void;
 }
 
+/** The first epoch of a region is below this number, and so below the times that recoveries use. */
+const firstEpochEnd = 2 ** 40;
+
 /**
- * Identifies the region's history. A disaster recovery discards log entries and then reuses their indices, so a watch cursor is valid only
- * in the epoch that issued it (I16). The recovering node starts a new epoch, and all members adopt the highest one.
+ * Identifies the region's history. A region that is created again or recovered reuses log indices, so a watch cursor is valid only in
+ * the epoch that issued it (I16). The founders or the recovering node start an epoch, and all members adopt the highest one.
  */
 export class Epoch {
-  /** 0: the region was never recovered. */
+  /** 0: unknown so far, or an earlier release created the region and it was never recovered. */
   value: number;
   readonly #turn: EpochHost;
   #members: readonly { readonly node: NodeId }[] = [];
@@ -28,6 +31,11 @@ export class Epoch {
     this.value = stored === undefined ? 0 : new ByteReader(stored).varint();
     const { isSoleVoter, isNewRegion, restoredAs } = turn.options;
     if (isSoleVoter === true || isNewRegion === true || restoredAs !== undefined) this.begin();
+  }
+
+  /** This node has applied the region's first entry, which names its log. All founders derive the same epoch from that name. */
+  founded(origin: ReplicaId): void {
+    this.adopt(1 + (origin % firstEpochEnd));
   }
 
   /** The time keeps two restores of the same backup apart. */

@@ -161,7 +161,8 @@ export class Writes {
   /** Hands what is queued to the leader, if there is one that can commit it. */
   send(): void {
     if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#partition.canPropose) return;
-    if (this.#gathers()) return;
+    // A restored region takes writes once its leader has begun a new log, which it does right after its election.
+    if (this.#gathers() || (this.#partition.isLeader && this.#partition.proposals.isLogOver)) return;
     const commands: Uint8Array[] = [];
     const { turn, proposals, isLeader } = this.#partition;
     const number = ++this.#forwards;

@@ -8,7 +8,7 @@ const prefixEnd = 'server/peer-incarnation0';
 /**
  * Which incarnation each peer has. The first one met is trusted and remembered on disk; a node that comes back under
  * its name with another data folder has forgotten votes and acknowledged entries, and is refused until the operator has
- * replaced the member, which the directory tells.
+ * replaced the member, which the directory or the peer's handshake shows.
  */
 export class Incarnations {
   readonly #storage: Pick<Storage, 'scan' | 'submit'>;
@@ -27,9 +27,10 @@ export class Incarnations {
   }
 
   /** True if `node` may come as `replica`; resolves once that is on disk. Rejects when storage failed. */
-  async admit(node: NodeId, replica: ReplicaId): Promise<boolean> {
+  async admit(node: NodeId, replica: ReplicaId, isReplacement: () => boolean = () => false): Promise<boolean> {
     const known = this.#known.get(node);
-    if (known !== undefined) return known === replica;
+    if (known === replica) return true;
+    if (known !== undefined && !isReplacement()) return false;
     await this.#remember(node, replica);
     // Meanwhile the directory may have said otherwise.
     return this.#known.get(node) === replica;

@@ -28,6 +28,8 @@ export interface PeerMeshOptions extends PeerContext {
   readonly incarnations: Incarnations;
   /** Default: every node counts as a member. */
   readonly isMember?: (node: NodeId) => boolean;
+  /** Whether a peer has replaced the data directory that is known under its name. Default: only the member list shows that. */
+  readonly isReplacement?: (hello: PeerHello, features: ReadonlySet<string>) => boolean;
   /** A peer of an earlier release could not read the region's log or snapshots. Default: every release that can connect. */
   readonly clusterVersion?: () => Release;
   readonly events: PeerEvents;
@@ -290,7 +292,8 @@ export class PeerMesh {
     // Two removed nodes that have since lost their disks would otherwise elect each other and form a second region.
     if (features.has(emptyWords.new) && this.#options.isMember?.(hello.node) === false)
       return { code: 'NOT_A_MEMBER', detail: `the region already exists, and ${hello.node} is not a member` };
-    if (!(await this.#options.incarnations.admit(hello.node, hello.replica))) {
+    const isReplacement = (): boolean => this.#options.isReplacement?.(hello, features) === true;
+    if (!(await this.#options.incarnations.admit(hello.node, hello.replica, isReplacement))) {
       const known = this.#options.incarnations.known(hello.node);
       this.#strangers.add(hello.node);
       return {

@@ -158,6 +158,18 @@ export class FakeReplica implements ReplicaLike {
     return [['skerry/lock/a', '\0internal'], ['service']];
   }
 
+  prepareRestore({ answer }: Parameters<ReplicaLike['prepareRestore']>[0]): void {
+    answer({ kind: 'done' });
+  }
+
+  admissionWords(): string[] {
+    return [];
+  }
+
+  acceptsReplacement(): boolean {
+    return false;
+  }
+
   declareFirstRegion(): void {
     this.regionStatus = this.regionStatus.map((one) => (one.state === 'self' ? { ...one, synchronized: true } : one));
   }

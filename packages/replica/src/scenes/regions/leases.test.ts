@@ -2,6 +2,7 @@ import { ByteWriter, regionId, replicaId, utf8Encode } from '@skerry/base';
 import { applyOperation, CausalContext, defaultLimits, encodeValue, prepareOperation } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Operation, TxnOperation } from '@skerry/api';
+import { storedEntries, storedPartitions } from '../../stored-values.ts';
 import { evict, healed } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';
@@ -226,3 +227,19 @@ it('the keys that an eviction would delete can be listed beforehand', () => {
   const leased = (region: string): string[] => [...world.world('r2').replica('n1').leasedKeys(regionId(region))].flat();
   expect([leased('r1'), leased('r3')]).toEqual([['lock'], []]);
 });
+
+it.each([[[]], [['r1', 'r2']]])(
+  'a backup marks a key that is leased in another region, with %j upgraded',
+  (upgraded) => {
+    const world = started({ nodes: [1, 1], upgraded });
+    grant(world);
+    for (const operation of [onLease(set('leased', 'v')), set('plain', 'v')]) world.ask('r1', operation);
+    world.run(1_000);
+    const { stored } = world.world('r2').replica('n1');
+    const entries = storedPartitions(stored).flatMap((partition) => [...storedEntries(stored, partition, '')]);
+    expect(entries.map(({ key, lease }) => [key, lease])).toEqual([
+      ['leased', 'remote'],
+      ['plain', null],
+    ]);
+  },
+);

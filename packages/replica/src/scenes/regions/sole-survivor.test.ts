@@ -76,7 +76,8 @@ it('a leader that survives keeps a write that it acknowledged just before the cr
   world.ask('r1', add(100));
   world.stopRegion('r1');
   world.world('r1').start('n1', { alone: true });
-  write(world, add(1));
+  expect(write(world, add(1))).toMatchObject({ outcome: 'applied' });
+  expect(totals(world)[0]).toBe(101);
   healed(world);
   expect(totals(world)).toEqual([101, 101]);
 });

@@ -71,7 +71,7 @@ describe('a region that starts empty', () => {
   });
 });
 
-it('a rebuilt region resets the watches and cursors of its earlier life, and a new region has none', () => {
+it('a rebuilt region resets the watches and cursors of its earlier life', () => {
   const world = new RegionsWorld({ nodes: [1, 3] });
   const watch = (cursor: string | null): Call =>
     world.world('r2').call('n1', { kind: 'watch', key: '', prefix: true, cursor });
@@ -82,7 +82,6 @@ it('a rebuilt region resets the watches and cursors of its earlier life, and a n
   world.cut('r1', 'r2');
   world.ask('r2', set('k', 'lost'));
   const { cursor } = world.settle(watch(null)) as WatchAnswer;
-  expect(cursor).toMatch(/^r2:\w+$/);
   world.stopRegion('r2');
   for (const name of world.world('r2').names) world.world('r2').wipe(name);
   world.startRegion('r2');

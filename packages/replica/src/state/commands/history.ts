@@ -1,8 +1,9 @@
 import { isTombstone, valueStamp } from '@skerry/crdt';
 import type { ReplicaId } from '@skerry/base';
+import { isFinalized } from '../cluster-version.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { noteFeature, revisionsFeature } from '../features.ts';
-import { restoreGap } from '../history/facts.ts';
+import { restoreGap, revisionByClock } from '../history/facts.ts';
 import { purgedKeysLayout, type PurgedKey } from '../history/purged-key.ts';
 import { scrub } from '../history/scrub.ts';
 import { trim } from '../history/trimming.ts';
@@ -28,7 +29,7 @@ export type HistoryCommand =
   | { readonly kind: 'historyUpkeep'; readonly ageMs: number; readonly bytesMax: number }
   /** The purges of another region, from a state exchange. */
   | { readonly kind: 'adoptPurges'; readonly purges: readonly PurgedKey[] }
-  /** The state, whose region log is `origin`, comes from a backup. */
+  /** The state, whose region log is `origin`, replaces an earlier life of the region, so the revisions of that life are skipped. */
   | { readonly kind: 'historyRestored'; readonly origin: ReplicaId };
 
 export const purges: Writes<PurgeCommand> = {
@@ -99,11 +100,16 @@ export const history: Changes<HistoryCommand> = {
   historyRestored: {
     code: 83,
     fields: { origin: replica },
-    apply({ header }, { origin }) {
+    apply({ header, values }, { origin }) {
       if (origin !== header.origin) return;
-      header.history.revision += restoreGap;
-      header.history.compactedRevision = header.history.revision;
-      header.history.restoredRevision = header.history.revision;
+      const { facts, log } = values.history;
+      const before = facts.revision;
+      facts.revision += restoreGap;
+      if (isFinalized(header.clusterVersion)) {
+        facts.revision = Math.max(facts.revision, revisionByClock(log.time.wallMs));
+        header.revisionBeforeRestore = before;
+      }
+      facts.compactedRevision = facts.restoredRevision = facts.revision;
     },
   },
 };

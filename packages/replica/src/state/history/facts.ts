@@ -35,8 +35,18 @@ export interface HistoryFacts {
   scrubUntil: number;
 }
 
-/** A restore skips this many revisions, because clients may have seen revisions that the backup does not have. */
+/** A restore skips at least this many revisions, because clients may have seen revisions that the backup does not have. */
 export const restoreGap: number = 2 ** 30;
+
+const clockBaseMs = 1_700_000_000_000;
+const revisionsPerMsMax = 128;
+/** Storage keys hold revisions of 48 bits, so a wrong clock must not use them up. */
+const clockRevisionMax = 2 ** 47;
+
+/** A revision that no earlier life of a region has reached at this time, including one that was restored from the same backup. */
+export function revisionByClock(wallMs: number): number {
+  return Math.min((wallMs - clockBaseMs) * revisionsPerMsMax, clockRevisionMax);
+}
 
 type LaterFacts = Pick<HistoryFacts, 'baseMs' | 'restoredRevision' | 'lastRemoval'>;
 type FirstFacts = Omit<HistoryFacts, keyof LaterFacts>;

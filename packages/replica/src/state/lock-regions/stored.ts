@@ -1,7 +1,8 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import { equalStamps, registerValue, valueStamp, type Stamp } from '@skerry/crdt';
 import { prefixEnd } from '@skerry/api';
-import { hex } from '../../store/keys.ts';
+import type { StorageReader } from '../../ports/storage.ts';
+import { hex, type StateKeys } from '../../store/keys.ts';
 import { lockRegionsFeature, noteFeature } from '../features.ts';
 import { deleteKey, valueAt, type Machine } from '../machine.ts';
 import { decoded, encoded, list, node } from '../record.ts';
@@ -47,11 +48,15 @@ export function ownRecord(machine: Machine): LockRecord | null {
 /** All records but that of {@link ownRecord}. */
 export function otherRecords(machine: Machine): LockRecord[] {
   const { store, keys } = machine;
-  const own = keys.user(keyOf(incarnationOf(machine)));
+  return lockRecordsIn(store, keys, keys.user(keyOf(incarnationOf(machine))));
+}
+
+/** The records of a state, without the one under the storage key `except`. */
+export function lockRecordsIn(store: Pick<StorageReader, 'scan'>, keys: StateKeys, except?: string): LockRecord[] {
   const range = { from: keys.user(recordPrefix), to: keys.user(prefixEnd(recordPrefix) as string) };
   const records: LockRecord[] = [];
   for (const { key, value } of store.scan(range)) {
-    const bytes = key === own ? null : registerValue(decodeKeyRecord(value).value);
+    const bytes = key === except ? null : registerValue(decodeKeyRecord(value).value);
     if (bytes !== null) records.push(decoded(lockRecordLayout, bytes));
   }
   return records;

@@ -1,0 +1,91 @@
+import type { NodeId, ReplicaId } from '@skerry/base';
+import { isJoining } from '../group/membership.ts';
+import type { Partition } from '../partition.ts';
+import type { Places } from '../placement/places.ts';
+import type { MemberRecord } from '../state/cluster/member-record.ts';
+import { count, decoded, encoded } from '../state/record.ts';
+import { admittedKey } from '../store/keys.ts';
+import type { Turn } from '../turn/turn.ts';
+
+interface Admission {
+  readonly replica: ReplicaId;
+  /** An index of partition 0 at which all groups had admitted this incarnation. */
+  readonly index: number;
+}
+
+/**
+ * Lets a node that was down while a member was replaced accept the new incarnation (I15). That node still knows the old data directory,
+ * and only a leader can tell it otherwise, which may be the new incarnation itself.
+ *
+ * A node therefore announces in its handshake that it was admitted, once no group counts on its predecessor's log any more. A node that
+ * has only lost its disk never announces that, and a replaced one announces an index that the member list has passed.
+ */
+export class Replacements {
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  readonly #places: Places;
+  /** The index of this node's own admission; null: it is not complete. */
+  #ownIndex: number | null;
+  /** The peers that were accepted by their announcement. They count until the member list is newer and differs. */
+  readonly #accepted: Map<NodeId, Admission> = new Map();
+
+  constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+    this.#places = places;
+    this.#ownIndex = decoded(count, turn.store.get(admittedKey));
+  }
+
+  /** The epoch keeps nodes apart whose logs have different histories, and whose indices therefore cannot be compared. */
+  words(): string[] {
+    return this.#ownIndex === null ? [] : [`admitted=${this.#turn.epoch.value}.${this.#ownIndex}`];
+  }
+
+  tick(members: readonly MemberRecord[]): void {
+    const { node, replica } = this.#turn.options;
+    if (this.#ownIndex !== null || !isListed(members, node, replica)) return;
+    const isAdmittedTo = ({ id, config, state }: Partition): boolean =>
+      this.#places.isAway(id)
+        ? this.#places.isWithout(id, node)
+        : !isJoining(config) && state.admittedAs(node) === replica;
+    if (!this.#partitions.every((one) => !this.#turn.slices.has(one.id) || isAdmittedTo(one))) return;
+    this.#ownIndex = this.#applied;
+    this.#turn.store.put(admittedKey, encoded(count, this.#ownIndex));
+  }
+
+  /** True if the words of the peer's handshake show that it has replaced the incarnation that this node knows. */
+  accept(
+    { node, replica }: { readonly node: NodeId; readonly replica: ReplicaId },
+    words: ReadonlySet<string>,
+    members: readonly MemberRecord[],
+  ): boolean {
+    const found = [...words].map((word) => /^admitted=(\d{1,15})\.(\d{1,15})$/.exec(word)).find(Boolean);
+    if (found == null) return false;
+    const [epoch, index] = [Number(found[1]), Number(found[2])];
+    const hasHistory = (this.#partitions[0] as Partition).state.header.origin !== 0;
+    if (hasHistory && epoch !== this.#turn.epoch.value) return false;
+    const earlier = this.#accepted.get(node);
+    if (earlier !== undefined && earlier.index > index) return false;
+    if (index <= this.#applied && !isListed(members, node, replica)) return false;
+    this.#accepted.set(node, { replica, index });
+    return true;
+  }
+
+  membersChanged(members: readonly MemberRecord[]): void {
+    for (const [node, { replica, index }] of this.#accepted)
+      if (index <= this.#applied && !isListed(members, node, replica)) this.#accepted.delete(node);
+  }
+
+  /** The incarnation that {@link accept} has accepted; null: none. */
+  acceptedAs(node: NodeId): ReplicaId | null {
+    return this.#accepted.get(node)?.replica ?? null;
+  }
+
+  get #applied(): number {
+    return (this.#partitions[0] as Partition).state.applied;
+  }
+}
+
+function isListed(members: readonly MemberRecord[], node: NodeId, replica: ReplicaId): boolean {
+  return members.some((member) => member.node === node && member.replica === replica);
+}

@@ -1,0 +1,32 @@
+import type { Partition } from '../partition.ts';
+import { awaitsFinalization } from '../regions/earlier-lives.ts';
+import type { Asking } from '../turn/asking.ts';
+import type { Admin } from './admin.ts';
+
+export interface BackupRestore {
+  /** When the backup was saved. */
+  readonly savedAtMs: number;
+  readonly timeoutMs: number;
+  readonly answer: Asking['answer'];
+}
+
+/**
+ * Prepares a region for the keys of a backup. If its history began after the backup was saved, the backup comes from an earlier life,
+ * whose revisions etcd and Consul clients may still hold. The region skips them, so that their watches end as compacted (I16).
+ */
+export function skipEarlierRevisions(first: Partition, admin: Admin, restore: BackupRestore): void {
+  const { turn, regionState } = first;
+  const startMs = turn.now.monoMs;
+  const isDone = (): boolean => {
+    const { generation, baseMs, restoredRevision } = regionState.header.history;
+    // Watches by revision need history and a single partition.
+    if (!regionState.wantsHistory || turn.slices.count > 1) return true;
+    return generation > 0 && (restoredRevision > 0 || baseMs <= restore.savedAtMs);
+  };
+  const act = (): void => {
+    const { origin, history } = regionState.header;
+    if (history.generation > 0 && !awaitsFinalization(first, startMs))
+      admin.propose({ kind: 'historyRestored', origin });
+  };
+  admin.until({ isDone, act, timeoutMs: restore.timeoutMs, asking: { isOpen: () => true, answer: restore.answer } });
+}

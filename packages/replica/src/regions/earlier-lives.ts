@@ -1,0 +1,52 @@
+import type { ReplicaId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { isJoining } from '../group/membership.ts';
+import { isFinalized } from '../state/cluster-version.ts';
+import type { OriginPosition } from '../state/regions/region-log.ts';
+
+/** A region that starts empty normally learns its cluster version within a second. */
+const finalizeWaitMsMax = 3_000;
+
+/** True while a skip of revisions should wait. Only a finalized partition skips past an earlier life that had itself skipped some. */
+export function awaitsFinalization({ state, turn }: PartitionCore, sinceMs: number): boolean {
+  const isExpected = turn.versions.lineage !== 'upgraded' || isFinalized(turn.versions.cluster);
+  return isExpected && !isFinalized(state.header.clusterVersion) && turn.now.monoMs - sinceMs < finalizeWaitMsMax;
+}
+
+/**
+ * A rebuilt region counts its revisions from 1 again, while etcd and Consul clients resume their watches from revisions of its earlier
+ * life. It skips those revisions once another region reports that life, so these watches end as compacted (I16).
+ */
+export class EarlierLives {
+  readonly #partition: PartitionCore;
+  /** The logs of this region that others had before this replica did. Followers keep them too, because the leader can change. */
+  readonly #reported: Set<ReplicaId> = new Set();
+  #dueSinceMs: number | null = null;
+  #proposedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(partition: PartitionCore) {
+    this.#partition = partition;
+  }
+
+  /** `positions` come from another region's heartbeat. */
+  heard(positions: readonly OriginPosition[]): void {
+    const { state, turn, config } = this.#partition;
+    if (isJoining(config)) return;
+    for (const { region, origin } of positions)
+      if (region === turn.options.region && !state.header.origins.has(origin)) this.#reported.add(origin);
+  }
+
+  /** Only the leader calls this. */
+  proposeIfDue(): void {
+    const { state, turn, proposals } = this.#partition;
+    const { history, origin } = state.header;
+    if (this.#reported.size === 0 || history.generation === 0) return;
+    this.#reported.delete(origin);
+    if (history.restoredRevision > 0) this.#reported.clear();
+    if (this.#reported.size === 0) return;
+    this.#dueSinceMs ??= turn.now.monoMs;
+    if (awaitsFinalization(this.#partition, this.#dueSinceMs)) return;
+    if (turn.now.monoMs - this.#proposedMs < turn.options.timing.linkRetryMs) return;
+    if (proposals.proposeTogether([{ kind: 'historyRestored', origin }])) this.#proposedMs = turn.now.monoMs;
+  }
+}
