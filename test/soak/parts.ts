@@ -11,6 +11,7 @@ const simulatorModes = [
   '--bank',
   '--evictions',
   '--returns',
+  '--survivors',
   '--voters',
   '--history',
   '--history --splits',

@@ -47,6 +47,7 @@ interface Settings {
   readonly trace: boolean;
   readonly evictions: boolean;
   readonly returns: boolean;
+  readonly survivors: boolean;
   readonly users: boolean;
   readonly placement: boolean;
   readonly bank: boolean;
@@ -60,7 +61,7 @@ interface Settings {
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -69,6 +70,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --time T    go on with fresh seeds for so long: 30s, 10m, 2h
   --evictions evict regions in every world that has several, not in some of them only
   --returns   regions evict each other, know only some at first, and are put back to backups; the merge rule's model judges, too
+  --survivors like --returns, and one region continues from a stale node with --sole-survivor
   --bank      worlds in which clients move money between accounts in all partitions
   --users     worlds in which real clients make the calls: packages/client with its defaults, and the recipes
   --placement regions of up to 12 nodes with fewer copies of each partition, which move
@@ -236,6 +238,7 @@ function parse(argv: readonly string[]): Settings | null {
     trace: false,
     evictions: false,
     returns: false,
+    survivors: false,
     users: false,
     placement: false,
     bank: false,

@@ -44,10 +44,15 @@ export class MemberFaults {
    * others in anew.
    */
   loseOthers(survivor: Machine): void {
-    const { members, machines, sometimes } = this.#world;
+    const { members } = this.#world;
     if (this.#underWay || members.size < 2 || !members.has(survivor.name) || !this.#isWhole()) return;
     // A follower applies what the others have committed, also before its own disk has it.
-    if (!survivor.disk.isIdle) return;
+    if (survivor.disk.isIdle) this.recoverFrom(survivor);
+  }
+
+  /** Wipes the other members, starts `survivor` with `--sole-survivor`, and adds them again. */
+  recoverFrom(survivor: Machine): void {
+    const { members, machines, sometimes } = this.#world;
     this.#underWay = true;
     const others = [...members].flatMap((name) => (name === survivor.name ? [] : (machines.get(name) ?? [])));
     for (const machine of [survivor, ...others]) this.#world.crash(machine, randomChance(this.#random, 0.5));

@@ -5,7 +5,7 @@ import { withLastingFaults } from './lasting-faults.ts';
 import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
-import { withReturns } from './returns/plan.ts';
+import { withReturns, withSoleSurvivor } from './returns/plan.ts';
 import { withSplits } from './splits.ts';
 import { withVoters } from './voters/plan.ts';
 import { drawFinalization } from './plan-upgrade.ts';
@@ -14,6 +14,7 @@ import { drawFinalization } from './plan-upgrade.ts';
 export const modeNames = [
   'evictions',
   'returns',
+  'survivors',
   'users',
   'placement',
   'bank',
@@ -36,6 +37,7 @@ export function adjustOf(modes: Modes): (plan: Plan) => Plan {
 function shapeOf({
   evictions,
   returns,
+  survivors,
   users,
   placement,
   bank,
@@ -48,6 +50,7 @@ function shapeOf({
   if (frontEnds) return withFrontEnds;
   const adjust = (drawn: Plan): Plan => {
     if (voters) return withVoters(drawn);
+    if (survivors) return withSoleSurvivor(drawn);
     if (returns) return withReturns(drawn);
     if (lasting) return withLastingFaults(drawn);
     const made = users ? withUsers(drawn) : bank ? withBank(drawn) : drawn;
@@ -56,6 +59,6 @@ function shapeOf({
     return evictions ? withEvictions(plan) : plan;
   };
   if (!history) return adjust;
-  const hasOwnShape = voters || returns || lasting || users || bank || placement;
+  const hasOwnShape = voters || returns || survivors || lasting || users || bank || placement;
   return (drawn) => withHistory(adjust(hasOwnShape ? drawn : withThreeRegions(drawn)));
 }

@@ -1,4 +1,4 @@
-import { assertPresent, randomChance, type NodeId, type SeededRandom } from '@skerry/base';
+import { assertPresent, replicaId, randomChance, type NodeId, type SeededRandom } from '@skerry/base';
 import { decodePeerFrame, encodePeerFrame, handshakeWords, namesFeature, type PeerMessage } from '@skerry/replica';
 import type { EventQueue } from './event-queue.ts';
 import type { Machine } from './machine.ts';
@@ -276,17 +276,12 @@ export class Network {
     }
   }
 
-  /**
-   * A node that was away while the other was replaced remembers the old incarnation. The production server then refuses
-   * the new one for good if that is the leader, who alone could tell; here any member may vouch for it.
-   */
   #admits(machine: Machine, peer: Machine): boolean {
     if (machine.incarnations.admit(peer.name, peer.replicaNumber)) return true;
-    const isVouchedFor = [...this.#options.machines.values()].some(
-      ({ name, isUp, incarnations }) => isUp && name !== peer.name && incarnations.names(peer.name, peer.replicaNumber),
-    );
-    if (isVouchedFor) machine.incarnations.replaced(peer.name, peer.replicaNumber);
-    return isVouchedFor;
+    const hello = { node: peer.name, replica: replicaId(peer.replicaNumber) };
+    const isReplacement = machine.replica?.acceptsReplacement(hello, new Set(peer.replica?.admissionWords())) === true;
+    if (isReplacement) machine.incarnations.replaced(peer.name, peer.replicaNumber);
+    return isReplacement;
   }
 
   #direction(from: NodeId, to: NodeId): Direction {

@@ -60,7 +60,13 @@ export interface ReturnsPlan {
   readonly meetAtMs: number;
   /** Then the regions fall into two sides, which evict each other. */
   readonly partAtMs: readonly number[];
-  readonly restore: { readonly region: number; readonly backupAtMs: number; readonly atMs: number } | null;
+  readonly restore: {
+    readonly region: number;
+    readonly backupAtMs: number;
+    readonly atMs: number;
+    /** Only one node keeps its disk of `backupAtMs`, and starts with `--sole-survivor`. */
+    readonly isSurvivor?: boolean;
+  } | null;
 }
 
 export interface LinkPlan {

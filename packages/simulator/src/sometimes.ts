@@ -63,6 +63,7 @@ export const sometimesNames = [
   'region evicted while another one was',
   'evicted region back',
   'region added',
+  'sole survivor behind another region',
   'region put back, and told',
   'region put back, and not told',
   'log of the link replayed',

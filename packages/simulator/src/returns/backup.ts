@@ -3,6 +3,7 @@ import { storedConflicts, storedPartitions, type StorageReader, type StorageReco
 import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
 import type { Machine } from '../machine.ts';
+import { MemberFaults } from '../member-faults.ts';
 import { headerFacts, type HeaderFacts } from '../state-header.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
@@ -14,6 +15,8 @@ export interface BackupOptions {
   readonly journal: Journal;
   readonly counts: Counts;
   readonly random: SeededRandom;
+  /** Only the disk of this node is kept, so it returns as a stale sole survivor. Null: all disks are kept. */
+  readonly survivor: Machine | null;
 }
 
 /** True if every disk of the region has the names of its logs. Nobody backs up a region that has not begun. */
@@ -41,16 +44,11 @@ export class Backup {
     this.#options = options;
     const { machines, trace, region } = options.world;
     trace.line(`backup of ${region}`);
-    this.#disks = new Map(
-      Array.from(machines.values(), (machine) => [
-        machine,
-        Array.from(machine.storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({
-          key,
-          value: value.slice(),
-        })),
-      ]),
-    );
-    for (const { storage } of machines.values()) {
+    const saved = options.survivor === null ? [...machines.values()] : [options.survivor];
+    const recordsOf = ({ storage }: Machine): StorageRecord[] =>
+      Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
+    this.#disks = new Map(Array.from(machines.values(), (one) => [one, saved.includes(one) ? recordsOf(one) : []]));
+    for (const { storage } of saved) {
       for (const { origin, applied } of headersOn(storage).flatMap(({ positions }) => positions))
         this.#kept.set(origin, Math.max(applied, this.#kept.get(origin) ?? 0));
     }
@@ -61,7 +59,7 @@ export class Backup {
    * wrote, it may have to notice by itself; then clients are kept away until it is level with them, as docs/lost-disks.md asks.
    */
   restore(): void {
-    const { world, journal, counts, random } = this.#options;
+    const { world, journal, counts, random, survivor } = this.#options;
     const { queue, sometimes, evicted } = this.#system;
     world.trace.line(`${world.region} is put back`);
     evicted.add(world.region);
@@ -71,14 +69,19 @@ export class Backup {
     });
     world.putBack(this.#disks, { position: journal.position, ledger });
     const isAllAbroad = world.ownWrites?.isAllWithin((partition, origin) => this.#heldAbroad(partition, origin));
-    const isTold = isAllAbroad !== true || randomChance(random, 0.3);
-    sometimes.saw(isTold ? 'region put back, and told' : 'region put back, and not told');
-    for (const machine of world.machines.values()) machine.isRestored = isTold;
+    const isTold = survivor !== null || isAllAbroad !== true || randomChance(random, 0.3);
     world.ownWrites?.putBack(({ partition, origin }) =>
       Math.max(this.#kept.get(origin) ?? 0, this.#heldAbroad(partition, origin)),
     );
     for (const entry of journal.entries) entry.forsaken ||= entry.region === world.index && entry.receipt === null;
-    for (const update of journal.updates) update.forsaken ||= update.region === world.index;
+    this.#forsakeUpdates(isTold);
+    if (survivor !== null) {
+      if (world.ownWrites?.all.some(({ isSure, origin, number }) => isSure && number > (this.#kept.get(origin) ?? 0)))
+        sometimes.saw('sole survivor behind another region');
+      return new MemberFaults(world, random).recoverFrom(survivor);
+    }
+    sometimes.saw(isTold ? 'region put back, and told' : 'region put back, and not told');
+    for (const machine of world.machines.values()) machine.isRestored = isTold;
     for (const machine of world.machines.values())
       queue.after(randomInt(random, 1, 500), () => {
         if (!machine.isUp) world.start(machine);
@@ -88,6 +91,25 @@ export class Backup {
     world.isClosed = true;
     counts.open++;
     this.#openWhenLevel();
+  }
+
+  /**
+   * The region's updates may be lost. The model of the merge rule requires those that the backup or another region has, but it does not
+   * judge counters. So for each such increment, one acknowledged update of the same amount stays required.
+   */
+  #forsakeUpdates(isTold: boolean): void {
+    const { world, journal } = this.#options;
+    const kept = (isTold ? (world.ownWrites?.all ?? []) : []).flatMap(({ key, op: { body }, isSure }) =>
+      isSure && body.type === 'counter' && body.action === 'add' ? [`${key} ${body.amount}`] : [],
+    );
+    for (const update of journal.updates) {
+      const { region, key, action, outcome, consistent, receipt } = update;
+      if (region !== world.index || update.forsaken) continue;
+      const isSettled = outcome === 'applied' && (consistent || receipt !== null);
+      const at = isSettled && action.type === 'counter' ? kept.indexOf(`${key} ${action.amount}`) : -1;
+      if (at < 0) update.forsaken = true;
+      else kept.splice(at, 1);
+    }
   }
 
   /** What another region has on a disk stays, whatever happens. */

@@ -3,6 +3,7 @@ import { linkFaultKinds, type ReturnsPlan } from '../plan-regions.ts';
 import type { Plan } from '../plan.ts';
 
 const salt = 71 * 2 ** 33;
+const survivorSalt = 73 * 2 ** 33;
 const types = ['multiRegister', 'counter', 'set', 'flag', 'document'] as const;
 /** A backup is of the members that there are; nobody changes them in these worlds. */
 const memberFaults: ReadonlySet<string> = new Set(['wipe', 'members', 'disksLost']);
@@ -47,6 +48,20 @@ export function withReturns(plan: Plan): Plan {
     limits: { ...plan.limits, regionLogBytesMax: randomPick(random, [400, 4_000, 256 * 1_024 * 1_024]) },
     link: { ...plan.link, faults: new Set(linkFaultKinds.filter(() => randomChance(random, 0.2))), evictsAtOnce: true },
     returns: drawReturns(random, { count, safetyMs }),
+  };
+}
+
+/** A world of `withReturns` in which the first region loses all nodes but one, whose disk is seconds behind. */
+export function withSoleSurvivor(drawn: Plan): Plan {
+  const plan = withReturns(drawn);
+  const random = new SeededRandom(plan.seed + survivorSalt);
+  const backupAtMs = randomInt(random, 1_000, plan.safetyMs - 4_000);
+  const atMs = randomInt(random, backupAtMs + 500, plan.safetyMs - 1_000);
+  return {
+    ...plan,
+    nodeCount: randomPick(random, [2, 3, 3]),
+    types: [...new Set([...plan.types, 'counter' as const])],
+    returns: { ...(plan.returns as ReturnsPlan), restore: { region: 0, backupAtMs, atMs, isSurvivor: true } },
   };
 }
 

@@ -1,3 +1,4 @@
+import { randomPick } from '@skerry/base';
 import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
 import { regionRandom, type System } from '../system.ts';
@@ -20,7 +21,8 @@ export function startReturns(system: System, { journal, counts }: { journal: Jou
   const backUp = (): void => {
     if (queue.nowMs > restore.atMs) return;
     if (!hasBegun(world)) return queue.after(100, backUp);
-    const backup = new Backup(system, { world, journal, counts, random });
+    const survivor = restore.isSurvivor === true ? randomPick(random, [...world.machines.values()]) : null;
+    const backup = new Backup(system, { world, journal, counts, random, survivor });
     queue.at(restore.atMs, () => {
       backup.restore();
       operators.introduceAgain(world);
