@@ -1,12 +1,6 @@
 import { z } from 'zod';
-import {
-  valueTypes,
-  type ConflictReason,
-  type FieldKinds,
-  type RegionStatus,
-  type Share,
-  type ValueType,
-} from '@skerry/api';
+import type { RegionStatusWithLag } from './region-lag.ts';
+import { valueTypes, type ConflictReason, type FieldKinds, type Share, type ValueType } from '@skerry/api';
 
 /** How JSON has the kinds of fields. */
 interface JsonKinds {
@@ -59,7 +53,7 @@ export interface HttpConflictsResponse {
 }
 
 export interface HttpRegionsResponse {
-  readonly regions: readonly (Omit<RegionStatus, 'region' | 'nodes'> & {
+  readonly regions: readonly (Omit<RegionStatusWithLag, 'region' | 'nodes'> & {
     readonly region: string;
     readonly nodes: readonly {
       readonly node: string;
@@ -193,6 +187,7 @@ export const httpRegionsResponseSchema: z.ZodType<HttpRegionsResponse> = z.stric
           head: z.int(),
           applied: z.int(),
           lagMs: z.number(),
+          lagKnown: z.boolean(),
           unacknowledged: z.int(),
         }),
       ),

@@ -79,3 +79,4 @@ export type { HttpChange, HttpHistoryResponse, HttpRollbackResponse } from './ht
 export { httpFaces, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
 export { hasFlags, isFlags, noKey } from '@skerry/api';
+export { isLagKnown, withLagKnown } from './region-lag.ts';

@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
+import type { RegionId } from '@skerry/base';
 import { valueTypes, type HttpEntry, type HttpView } from '@skerry/protocol';
 import { CliError } from '../exit-code.ts';
 import { decompressed } from '../files/decompress.ts';
 import { storedRegister, type Stored } from '../files/records.ts';
+import type { LockAssignment } from '../regions/lock-rules.ts';
 
 /** What a backup says of itself. */
 export interface BackupHead {
@@ -46,6 +48,7 @@ export type BackupItem =
   | BackupAccess
   | { readonly kind: 'head'; readonly head: BackupHead }
   | { readonly kind: 'key'; readonly key: BackupKey }
+  | { readonly kind: 'lockRegion'; readonly rule: LockAssignment }
   | { readonly kind: 'conflict' };
 
 type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string };
@@ -93,6 +96,8 @@ export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem
       sound = number;
       isOpen = fields['skerry'] === 'sum';
     } else if (fields['skerry'] === 'conflict') yield { kind: 'conflict' };
+    else if (fields['skerry'] === 'lockRegion')
+      yield { kind: 'lockRegion', rule: { prefix: String(fields['prefix']), region: fields['region'] as RegionId } };
     else if (fields['skerry'] === 'role' || fields['skerry'] === 'token')
       yield { kind: fields['skerry'], id: String(fields['id']), record: fields['record'] as object };
     else if (fields['skerry'] === undefined) {

@@ -1,9 +1,11 @@
 import { Command, Option } from 'commander';
 import { missingAccess, restoreAccess } from '../backup/access.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
+import { restoreLockRegions } from '../backup/lock-regions.ts';
 import { readBackup, type BackupAccess, type BackupHead, type BackupInput } from '../backup/read.ts';
 import { backupPieces } from '../backup/save.ts';
 import { restore, type RestoreMode, type Restored } from '../backup/restore.ts';
+import { skipEarlierRevisions } from '../backup/revisions.ts';
 import {
   callOptions,
   onLongSession,
@@ -16,9 +18,11 @@ import {
   type Session,
 } from '../command.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
+import type { ApplyOptions } from '../files/apply-record.ts';
 import { fileOutput, terminalOutput, type Output } from '../files/output-file.ts';
 import { countOf, Spinner } from '../files/report.ts';
 import { formatJson, visible, type OutputFormat } from '../output.ts';
+import type { LockAssignment } from '../regions/lock-rules.ts';
 import { resolveOutput, type ConnectionFlags } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -56,8 +60,8 @@ function saveCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
-A backup contains values of all types, their versions, and the conflict ledger. It includes every consistent write
-acknowledged before it, and each transaction entirely or not at all. The region stays available during the backup.
+A backup contains values of all types, their versions, the lock regions and the conflict ledger. It includes every
+consistent write acknowledged before it, and each transaction entirely or not at all. The region stays available.
 With --local, it can lack recent writes and contain half of a cross-partition transaction.
 Pending quorum-less writes are not included; use skerry kv export --local to save them.`,
     );
@@ -105,6 +109,7 @@ interface Counts {
   readonly keys: number;
   readonly conflicts: number;
   readonly access: readonly BackupAccess[];
+  readonly lockRules: readonly LockAssignment[];
 }
 
 /** Reads it through: all sums are right, or it throws. */
@@ -115,11 +120,12 @@ async function look(
 ): Promise<Counts & { readonly head: BackupHead }> {
   const spinner = new Spinner(terminal);
   let head: BackupHead | null = null;
-  const counts = { keys: 0, conflicts: 0, access: [] as BackupAccess[] };
+  const counts = { keys: 0, conflicts: 0, access: [] as BackupAccess[], lockRules: [] as LockAssignment[] };
   try {
     for await (const item of readBackup(input)) {
       if (item.kind === 'head') head = item.head;
       else if (item.kind === 'conflict') counts.conflicts++;
+      else if (item.kind === 'lockRegion') counts.lockRules.push(item.rule);
       else if (item.kind !== 'key') counts.access.push(item);
       else {
         onKey(item.key.key, item.key.version);
@@ -223,7 +229,7 @@ async function restoreFrom(
   const { terminal, output } = session;
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
-  const { head, access } = await look(input, terminal, (key) => {
+  const { head, access, lockRules } = await look(input, terminal, (key) => {
     if (key.startsWith(prefix)) keys++;
   });
   if (flags.as === 'new') await requireNew(session);
@@ -242,10 +248,19 @@ async function restoreFrom(
   const missing = withAccess ? await missingAccess(access, api, context) : [];
   if (mode === 'rewind' && flags.yes !== true) await confirm(terminal, prefix, { head, keys });
   const call = { ...callOptions(flags, terminal), consistent: true };
+  if (flags.as === 'new' || (await isEmpty(session, call)))
+    await skipEarlierRevisions(session, head.timeMs, context.credentials);
   const restored = await restore(input, session, { mode, prefix, isNew: flags.as === 'new', keys, call });
+  const rules = lockRules.filter((rule) => rule.prefix.startsWith(prefix));
+  const lockRegions = await restoreLockRegions(rules, session, call);
   await restoreAccess(missing, api, context);
-  if (output === 'json') terminal.out(formatJson({ ...restored, ...(withAccess && accessCounts(missing)) }));
-  else terminal.out(restoredText(restored, mode) + (withAccess ? `restored ${accessText(missing)}\n` : ''));
+  const others = { ...(rules.length > 0 && { lockRegions }), ...(withAccess && accessCounts(missing)) };
+  if (output === 'json') terminal.out(formatJson({ ...restored, ...others }));
+  else {
+    terminal.out(restoredText(restored, mode));
+    if (lockRegions > 0) terminal.out(`restored ${countOf(lockRegions, 'lock-region rule')}\n`);
+    if (withAccess) terminal.out(`restored ${accessText(missing)}\n`);
+  }
   if (!withAccess && access.length > 0)
     terminal.err(`The backup also has ${accessText(access)}. To restore them, use --with-access\n`);
   return exitCode.valid;
@@ -259,23 +274,23 @@ function modeOf({ mode, as }: RestoreFlags): RestoreMode {
 }
 
 /** Restored values are new writes: in a region that joins others, older ones would win over what these have. */
-async function requireNew({ db, terminal: { interrupted: signal } }: Session): Promise<void> {
+async function requireNew(session: Session): Promise<void> {
+  const { db, terminal } = session;
+  const signal = terminal.interrupted;
   const others = (await db.regions({ signal })).filter(({ state }) => state !== 'self' && state !== 'evicted');
   if (others.length > 0)
     throw new CliError(
       '--as new needs a region with no links, ' +
         `but this region is linked to ${others.map(({ region }) => region).join(', ')}`,
     );
-  const { entries } = await db.list('', {
-    blocking: true,
-    consistent: true,
-    after: '',
-    limit: 1,
-    keysOnly: true,
-    signal,
-  });
-  if (entries.length > 0)
+  if (!(await isEmpty(session, { blocking: true })))
     throw new CliError('--as new needs an empty region, but this region has keys. Use --mode merge or --mode rewind');
+}
+
+async function isEmpty({ db, terminal }: Session, call: Pick<ApplyOptions, 'blocking'>): Promise<boolean> {
+  const page = { after: '', limit: 1, keysOnly: true, consistent: true, signal: terminal.interrupted };
+  const { entries, timeout } = await db.list('', { ...call, ...page });
+  return entries.length === 0 && !timeout;
 }
 
 /** Of another one the keys may have the same names. */
@@ -311,14 +326,19 @@ function printSum(
   { head, counts, text }: { readonly head: BackupHead; readonly counts: Counts; readonly text: string },
 ): ExitCode {
   const { cluster, region, node, prefix, timeMs } = head;
-  const { keys, conflicts, access } = counts;
-  const json = { cluster, region, node, prefix, timeMs, keys, conflicts, ...(head.access && accessCounts(access)) };
+  const { keys, conflicts, access, lockRules } = counts;
+  const others = {
+    ...(lockRules.length > 0 && { lockRegions: lockRules.length }),
+    ...(head.access && accessCounts(access)),
+  };
+  const json = { cluster, region, node, prefix, timeMs, keys, conflicts, ...others };
   terminal.out(output === 'json' ? formatJson(json) : `${text}\n`);
   return exitCode.valid;
 }
 
-function countsText({ keys, conflicts, access }: Counts): string {
-  const others = access.length === 0 ? '' : `, ${accessText(access)}`;
+function countsText({ keys, conflicts, access, lockRules }: Counts): string {
+  const rules = lockRules.length === 0 ? '' : `, ${countOf(lockRules.length, 'lock-region rule')}`;
+  const others = rules + (access.length === 0 ? '' : `, ${accessText(access)}`);
   return `${countOf(keys, 'key')}${others}${conflicts === 0 ? '' : ` and ${countOf(conflicts, 'conflict')}`}`;
 }
 

@@ -113,9 +113,10 @@ describe('region ls', () => {
     const own = region('region-1', 'self');
     const other = region('region-2', 'up', { nodes: nodes(await admin([own])) });
     const plain = await skerry(['ls', '-o', 'json'], { regions: [own, other] });
-    expect(JSON.parse(plain.printed())).toEqual([own, other]);
+    expect(JSON.parse(plain.printed())).toMatchObject([own, other]);
+    expect(plain.printed()).toContain('lagKnown');
     const all = await skerry(['ls', '--all', '-o', 'json'], { regions: [own, other] });
-    expect(JSON.parse(all.printed())).toEqual([
+    expect(JSON.parse(all.printed())).toMatchObject([
       { from: 'region-1', regions: [own, other] },
       { from: 'region-2', regions: [own] },
     ]);
@@ -174,6 +175,23 @@ describe('region evict', () => {
     expect([run.code, run.printed(), isEvicted(run)]).toEqual([0, 'done\n', true]);
     expect(run.errors()).toContain('have not arrived here: 2 known');
     expect(run.errors()).toContain('which are deleted: 1 (skerry/lock/job)');
+  });
+
+  test.each([[[]], [['--dry-run']]])('with %j prints the commands that move its lock prefixes', async (flags) => {
+    const rules = { '': 'region-3', "it's/": 'region-3', 'other/': 'region-2', 'services/': 'any' };
+    const lockRegions = Object.entries(rules).map(([prefix, name]) => ({
+      prefix,
+      region: name as RegionStatus['region'],
+      acceptedIn: [],
+      pending: null,
+    }));
+    const run = await skerry(['evict', 'region-3', ...flags], { ...(await cluster('down')), lockRegions });
+    const text = run.printed() + run.errors();
+    expect(text).toContain(`It is the lock region of "", "it's/".`);
+    expect(text.match(/skerry lock-region set .*/g)).toEqual([
+      "skerry lock-region set '' region-2",
+      "skerry lock-region set 'it'\\''s/' region-2",
+    ]);
   });
 
   test.each([

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
 import type { Voters } from '@skerry/client';
-import type { RegionStatus } from '@skerry/protocol';
+import { withLagKnown, type RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { locate, type Asking } from '../admin.ts';
 import {
@@ -21,6 +21,7 @@ import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
 import { evictionPreview } from '../regions/eviction.ts';
 import { behind, seconds, unconfirmedWrites } from '../regions/figures.ts';
+import { lockPrefixesOf, reassignmentText } from '../regions/lock-rules.ts';
 import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
 import { notUp } from '../regions/not-up.ts';
 import { askOwnRegion } from '../regions/own-region.ts';
@@ -82,7 +83,7 @@ A ? means that the figure is unknown.`,
     const { terminal, output } = session;
     const voters = await votersOf(session);
     if (output === 'table') terminal.out(regionTable(views, { isAll: all === true, voters }));
-    else terminal.out(formatJson(all === true ? views.map(jsonView) : withVoting(regions, voters)));
+    else terminal.out(formatJson(all === true ? views.map(jsonView) : withVoting(regions.map(withLagKnown), voters)));
     if (voters?.pending != null)
       terminal.err(`Voting regions, version ${voters.version}: ${visible(voters.pending)}\n`);
     for (const { from, regions: seen } of views)
@@ -140,10 +141,17 @@ function evictCommand(context: CliContext): Command {
     const region = nameOf(name);
     const regions = await db.regions(callOptions(flags, terminal));
     const target = regions.find((one) => one.region === region && one.state !== 'self');
-    const preview = target === undefined ? '' : await evictionPreview(target, regions, askingOf(context, session));
+    const [losses, lockPrefixes] =
+      target === undefined
+        ? ['', []]
+        : await Promise.all([
+            evictionPreview(target, regions, askingOf(context, session)),
+            lockPrefixesOf(session, region),
+          ]);
+    const preview = losses + reassignmentText(lockPrefixes, viewOf(regions).from);
     if (flags.dryRun === true) {
       if (target === undefined) throw new CliError(`${region} is not one of the other regions; see skerry region ls`);
-      terminal.out(output === 'json' ? formatJson({ done: false, preview }) : preview);
+      terminal.out(output === 'json' ? formatJson({ done: false, preview, lockPrefixes }) : preview);
       return exitCode.valid;
     }
     terminal.err(preview);
@@ -330,7 +338,7 @@ function withVoting(regions: readonly RegionStatus[], voters: Voters | null): re
 }
 
 function jsonView({ from, regions, problem }: View): object {
-  return problem === null ? { from, regions } : { from, problem };
+  return problem === null ? { from, regions: regions.map(withLagKnown) } : { from, problem };
 }
 
 function done({ terminal, output }: Session, more: object = {}): ExitCode {

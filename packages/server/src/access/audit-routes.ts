@@ -17,6 +17,7 @@ const actions: Readonly<Record<string, string>> = {
   'POST /admin/upgrade': 'finalizeUpgrade',
   'GET /admin/backup': 'backup',
   'POST /admin/backup/cut': 'backup',
+  'POST /admin/backup/restore': 'began a restore',
   'POST /nodes/*': 'backup',
 };
 

@@ -222,6 +222,7 @@ const routes: Readonly<Record<string, Route>> = {
   'GET /admin/backup': { status: 403 },
   'POST /admin/members': { status: 403, body: { remove: ['a'] } },
   'POST /admin/backup/cut': { status: 403, body: { step: 'record', partitions: [0] } },
+  'POST /admin/backup/restore': { status: 403, body: { savedAtMs: 0 } },
   'GET /nodes/*': { status: 403, rest: 'region-1/a/admin/backup' },
   'POST /nodes/*': { status: 403, rest: 'region-1/b/admin/backup/cut', body: { step: 'record', partitions: [0] } },
   'PUT /v1/access/tokens/*': { status: 403, rest: '0123456789ab', body: {} },

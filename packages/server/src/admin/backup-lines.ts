@@ -1,5 +1,11 @@
 import { createHash } from 'node:crypto';
-import { storedConflicts, storedEntries, type StorageReader, type StoredPartition } from '@skerry/replica';
+import {
+  storedConflicts,
+  storedEntries,
+  storedLockRules,
+  type StorageReader,
+  type StoredPartition,
+} from '@skerry/replica';
 import { accessPrefix, readRecord } from '../access/records.ts';
 import { isOwnKey } from '../access/rights.ts';
 import { conflictBody, entryBody } from '../http/bodies.ts';
@@ -66,7 +72,8 @@ export function* backupPieces(
       counts.keys++;
       yield* full();
     }
-    // Only on request, because restoring them revives tokens that were revoked since. Earlier versions skip these lines.
+    for (const rule of storedLockRules(view, partition, origin.prefix)) add({ skerry: 'lockRegion', ...rule });
+    // Only on request, because restoring them revives tokens that were revoked since. Earlier versions skip lines of kinds that they do not know.
     for (const entry of origin.access === true ? storedEntries(view, partition, accessPrefix) : []) {
       const found = readRecord(entry.key, entry.value);
       if (found !== null && found.record !== null) add({ skerry: found.kind, id: found.name, record: found.record });

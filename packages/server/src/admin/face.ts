@@ -1,5 +1,5 @@
 import { isName, type NodeId, type RegionId, replicaId, replicaIdMax } from '@skerry/base';
-import { historyStatusOf, type ErrorCode, type HistoryStatus } from '@skerry/protocol';
+import { withLagKnown, historyStatusOf, type ErrorCode, type HistoryStatus } from '@skerry/protocol';
 import type { ClientRequest, MemberSpec, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
@@ -105,6 +105,7 @@ const regionSchema = z.union(
   ],
   { error: 'must be {"add": {"region": name, "urls": [peer addresses]}}, {"evict": name} or {"first": true}' },
 );
+const restoreSchema = z.strictObject({ savedAtMs: z.int().min(0) });
 const historySchema = z.strictObject({ enabled: z.boolean() });
 const upgradeSchema = z.strictObject({ finalize: z.literal(true) });
 const cutSchema = z.strictObject({
@@ -142,7 +143,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
   addPageRoutes(app, options);
   const lastEvent = addEventRoutes(app, () => ({
     status: options.status(),
-    regions: options.regions(),
+    regions: options.regions().map(withLagKnown),
     votingRegions:
       started()
         ?.replica.votingRegions()
@@ -253,7 +254,7 @@ function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminApiOp
 
 function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   const { requests, regions, status, absence, started } = options;
-  app.get('/admin/regions', async () => ({ regions: regions() }));
+  app.get('/admin/regions', async () => ({ regions: regions().map(withLagKnown) }));
   app.get<{ Params: { region: string } }>('/admin/regions/:region/leased-keys', async ({ raw, params }) => {
     // The response names keys, whatever the caller's rules allow it to read.
     requireOperate(raw);
@@ -270,18 +271,18 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
       const absent = absence();
       if (absent !== null) throw new HttpError(absent.code, absent.detail);
       started()?.loop.declareFirstRegion();
-      return { regions: regions() };
+      return { regions: regions().map(withLagKnown) };
     }
     if ('add' in order && order.add.urls.length === 0 && options.config.link === 'direct')
       throw new HttpError('BAD_REQUEST', 'add.urls: direct links need a peer address of the region');
     const operation: ClientRequest['operation'] =
       'add' in order ? { kind: 'addRegion', ...order.add } : { kind: 'evictRegion', region: order.evict };
     await administer(requests, request, { operation, timeoutMs: timeout });
-    return { regions: regions() };
+    return { regions: regions().map(withLagKnown) };
   });
 }
 
-function addHistoryRoutes(app: FastifyInstance, { requests }: AdminApiOptions): void {
+function addHistoryRoutes(app: FastifyInstance, { requests, started, absence }: AdminApiOptions): void {
   const status = async (request: FastifyRequest, operation: ClientRequest['operation']): Promise<HistoryStatus> => {
     const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
     const { answer } = requests.ask({ operation, timeoutMs: timeout }, callerOf(request.raw));
@@ -292,6 +293,14 @@ function addHistoryRoutes(app: FastifyInstance, { requests }: AdminApiOptions): 
     const { enabled } = readJson(request.headers['content-type'], request.body, historySchema);
     markAudited(request.raw);
     return status(request, { kind: 'setHistory', enabled });
+  });
+  app.post('/admin/backup/restore', async (request) => {
+    const { savedAtMs } = readJson(request.headers['content-type'], request.body, restoreSchema);
+    const [loop, absent] = [started()?.loop, absence()];
+    if (loop === undefined || absent !== null)
+      throw new HttpError('NO_LEADER', absent?.detail ?? 'the node is starting');
+    expectAnswer(await loop.prepareRestore(savedAtMs, orderTimeoutMs), 'done');
+    return {};
   });
 }
 

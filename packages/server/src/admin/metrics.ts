@@ -1,3 +1,4 @@
+import { isLagKnown } from '@skerry/protocol';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { NodeStatus, RegionStatus, Replica } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
@@ -94,10 +95,10 @@ export class Metrics {
       (this.#registry.getSingleMetric(`${prefix}region_clock_offset_seconds`) as Gauge | undefined)?.remove(ofRegion);
     this.#set('region_unconfirmed_writes', unconfirmed?.writes ?? Number.NaN, ofRegion);
     this.#set('region_unconfirmed_age_seconds', (unconfirmed?.oldestMs ?? Number.NaN) / 1_000, ofRegion);
-    for (const { partition, head, applied, lagMs, unacknowledged } of partitions) {
+    for (const one of partitions) {
+      const { partition, head, applied, lagMs, unacknowledged } = one;
       const labels = { ...ofRegion, partition: String(partition) };
-      // A region that is not up may have written anything since its last heartbeat.
-      const isKnown = state === 'up' || head > applied;
+      const isKnown = isLagKnown(state, one);
       this.#set('region_lag_entries', isKnown ? Math.max(0, head - applied) : Number.NaN, labels);
       this.#set('region_lag_seconds', isKnown ? lagMs / 1_000 : Number.NaN, labels);
       this.#set('region_unacknowledged_entries', unacknowledged, labels);

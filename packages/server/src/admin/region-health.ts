@@ -1,4 +1,5 @@
 import type { RegionId } from '@skerry/base';
+import { isLagKnown } from '@skerry/protocol';
 import type { RegionStatus } from '@skerry/replica';
 
 /** How far this region is behind another one, over all partitions. */
@@ -8,6 +9,8 @@ export interface RegionHealth {
   /** Entries of its log that this region has not applied, as far as is known. */
   readonly lagEntries: number;
   readonly lagSeconds: number;
+  /** False: the two figures above are 0 only because the region is not up. */
+  readonly lagKnown: boolean;
   /** Entries of this region's log that it has not applied, as far as it has told. */
   readonly unacknowledgedEntries: number;
   /** The writes that it has not confirmed, over all partitions, and the age of the oldest; null: unknown. */
@@ -39,6 +42,7 @@ export function regionHealth(regions: readonly RegionStatus[]): RegionHealth[] {
       state,
       lagEntries: partitions.reduce((sum, { head, applied }) => sum + Math.max(0, head - applied), 0),
       lagSeconds: Math.max(0, ...partitions.map(({ lagMs }) => lagMs)) / 1_000,
+      lagKnown: partitions.some((one) => isLagKnown(state, one)),
       unacknowledgedEntries: partitions.reduce((sum, { unacknowledged }) => sum + unacknowledged, 0),
       unconfirmedWrites: writes,
       unconfirmedAgeSeconds: oldestMs === null ? null : oldestMs / 1_000,

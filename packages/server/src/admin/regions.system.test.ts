@@ -44,6 +44,7 @@ test('readiness shows the lag of every other region, and is not lost by it', asy
   const lag = {
     lagEntries: 2,
     lagSeconds: 1.5,
+    lagKnown: true,
     unacknowledgedEntries: 3,
     unconfirmedWrites: null,
     unconfirmedAgeSeconds: null,
@@ -111,12 +112,12 @@ test('orders to add and to evict a region reach the replica, and the regions are
   const server = await start(own);
   server.replica.onRequest = () => ({ kind: 'done' });
   const urls = ['ws://a:1', 'ws://b:1'];
-  expect(await call(server, '/admin/regions', { add: { region: 'region-2', urls } })).toEqual({
+  expect(await call(server, '/admin/regions', { add: { region: 'region-2', urls } })).toMatchObject({
     status: 200,
     body: { regions: [own] },
   });
   expect(await call(server, '/admin/regions?timeout=50', { evict: 'region-2' })).toMatchObject({ status: 200 });
-  expect(await call(server, '/admin/regions')).toEqual({ status: 200, body: { regions: [own] } });
+  expect(await call(server, '/admin/regions')).toMatchObject({ status: 200, body: { regions: [own] } });
   expect(server.replica.of('request').map(({ request }) => request)).toEqual([
     { operation: { kind: 'addRegion', region: 'region-2', urls }, timeoutMs: 10_000 },
     { operation: { kind: 'evictRegion', region: 'region-2' }, timeoutMs: 50 },

@@ -32,7 +32,8 @@ export interface RelayOptions {
 }
 
 /** What commands need of other nodes. The rest of the admin API stays on the admin port. */
-const relayedPaths = /^\/(status|admin\/upgrade|admin\/backup(\/cut)?|admin\/regions(\/[\w.-]+\/leased-keys)?)$/;
+const relayedPaths =
+  /^\/(status|admin\/upgrade|admin\/backup(\/cut|\/restore)?|admin\/regions(\/[\w.-]+\/leased-keys)?)$/;
 
 interface Target {
   readonly region: string;

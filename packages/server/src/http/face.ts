@@ -1,4 +1,11 @@
-import { openApiDocument, parseReceipt, parseTicket, type ErrorCode, type HttpRegionsResponse } from '@skerry/protocol';
+import {
+  openApiDocument,
+  parseReceipt,
+  parseTicket,
+  withLagKnown,
+  type ErrorCode,
+  type HttpRegionsResponse,
+} from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -95,7 +102,7 @@ export class HttpApi {
     this.app.get('/v1/regions', async (request, reply): Promise<HttpRegionsResponse> => {
       const timeoutMs = timeoutMsOf(readParameters(request.url, ['blocking', 'timeout']));
       const { regions } = expectAnswer(await asking.read(reply, { kind: 'regions' }, timeoutMs), 'regions');
-      return { regions };
+      return { regions: regions.map(withLagKnown) };
     });
     this.app.get('/v1/conflicts', (request, reply) => listConflicts(asking, request, reply));
     this.app.get('/v1/status', async (request, reply) => {

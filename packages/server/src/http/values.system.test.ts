@@ -287,9 +287,17 @@ describe('what regions tell', () => {
       partitions: [{ partition: 0, head: 9, applied: 7, lagMs: 12.5, unacknowledged: 3 }],
       clockOffsetMs: -4.5,
     };
-    face.reply = () => ({ kind: 'regions', regions: [region] });
+    const level = { partition: 1, head: 7, applied: 7, lagMs: 0, unacknowledged: 3 };
+    const partitions = [...region.partitions, level];
+    const regions = (['up', 'down'] as const).map((state) => ({ ...region, state, partitions }));
+    face.reply = () => ({ kind: 'regions', regions });
     const { body } = await face.call('GET', '/v1/regions?timeout=50');
-    expect(httpRegionsResponseSchema.parse(body)).toEqual({ regions: [region] });
+    const parsed = httpRegionsResponseSchema.parse(body);
+    expect(parsed).toMatchObject({ regions });
+    expect(parsed.regions.map((one) => one.partitions.map(({ lagKnown }) => lagKnown))).toEqual([
+      [true, true],
+      [true, false],
+    ]);
     expect(face.asked).toEqual([{ operation: { kind: 'regions' }, timeoutMs: 50 }]);
   });
 });

@@ -1,0 +1,37 @@
+import type { Session } from '../command.ts';
+import { isTypedError } from '../exit-code.ts';
+import type { ApplyOptions } from '../files/apply-record.ts';
+import { visible } from '../output.ts';
+import { assignCommand, type LockAssignment } from '../regions/lock-rules.ts';
+
+/**
+ * Sets the saved rules of the prefixes that have none, and returns how many. It never changes a rule, because the prefix may have been
+ * moved for a reason. For each rule that it leaves out, such as that of a region that is not added yet, it prints the command.
+ */
+export async function restoreLockRegions(
+  saved: readonly LockAssignment[],
+  { db, terminal }: Session,
+  call: ApplyOptions,
+): Promise<number> {
+  if (saved.length === 0) return 0;
+  const reasonOf = (error: unknown): string => {
+    if (!isTypedError(error) || terminal.interrupted.aborted) throw error;
+    return error.message;
+  };
+  const present = await db.lockRegions(call).catch(reasonOf);
+  let restored = 0;
+  for (const rule of saved) {
+    const current = typeof present === 'string' ? null : present.find(({ prefix }) => prefix === rule.prefix)?.region;
+    if (current === rule.region) continue;
+    let problem: string | null = typeof present === 'string' ? present : null;
+    if (current != null) problem = `it is now ${current}`;
+    problem ??= await db.setLockRegion(rule.prefix, rule.region, call).then(() => null, reasonOf);
+    if (problem === null) restored++;
+    else
+      terminal.err(
+        `${visible(`Warning: the lock region of ${JSON.stringify(rule.prefix)} was not restored: ${problem}`)}\n` +
+          `  To restore it later, run: ${assignCommand(rule)}\n`,
+      );
+  }
+  return restored;
+}

@@ -1,0 +1,24 @@
+import type { Asking } from '../admin.ts';
+import type { Session } from '../command.ts';
+import { visible } from '../output.ts';
+import { askOwnRegion } from '../regions/own-region.ts';
+
+/** Has an empty region skip the revisions of the backup's region, from which etcd and Consul clients would otherwise resume. */
+export async function skipEarlierRevisions(
+  { db, terminal }: Session,
+  savedAtMs: number,
+  credentials: Asking['credentials'],
+): Promise<void> {
+  const signal = terminal.interrupted;
+  try {
+    const request = { path: '/admin/backup/restore', body: { savedAtMs } };
+    await askOwnRegion(await db.regions({ signal }), request, { db, signal, credentials });
+  } catch (error) {
+    signal.throwIfAborted();
+    // A node of an earlier release has no such route, and a merge does not need the right to operate.
+    terminal.err(
+      `Warning: the region may reuse revisions from before the backup (${visible((error as Error).message)}). ` +
+        'Restart its etcd and Consul clients\n',
+    );
+  }
+}
