@@ -103,6 +103,8 @@ export interface StateHeader {
   clusterVersion: ClusterVersion;
   /** Only in partition 0 of a finalized cluster. */
   voters?: VoterRecord | undefined;
+  /** The last revision before `history.restoredRevision`. Absent: it is `restoreGap` lower. */
+  revisionBeforeRestore?: number | undefined;
   /** Only in a finalized partition, as is the next field. */
   ahead?: MergedAhead | undefined;
   /** The regions that this state must be compared with, each with the Raft index of the request (`regions/uncompared.ts`). */
@@ -115,8 +117,6 @@ interface MergedAhead {
   readonly positions: Positions;
   /** The Raft index of the last such merge. */
   readonly index: number;
-  /** The last revision before `history.restoredRevision`. Absent: it is `restoreGap` lower. */
-  revisionBeforeRestore?: number | undefined;
 }
 
 /**

@@ -27,6 +27,17 @@ export function registerDot(value: Value): Dot | null {
   return register === null || register.value === null ? null : register.dot;
 }
 
+/** The attributes of a write, if `value` holds its register. */
+export function attributesOfWrite(
+  value: Value,
+  { dot, note, isLeased }: { readonly dot: Dot; readonly note: Note | null; readonly isLeased: boolean },
+): Attributes | undefined {
+  const held = note === null && !isLeased ? null : registerDot(value);
+  return held !== null && equalDots(held, dot)
+    ? { note: note ?? undefined, isLeased: isLeased || undefined }
+    : undefined;
+}
+
 /** The attributes of `source`, if `merged` holds the same write. */
 export function keptAttributes(merged: Value, source: AttributedValue | null): Attributes | undefined {
   if (source?.attributes === undefined) return undefined;

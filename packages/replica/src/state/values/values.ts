@@ -6,7 +6,6 @@ import {
   compareStamps,
   confirmOperation,
   copyWasReplaced,
-  equalDots,
   equalStamps,
   isOrphan,
   isRefused,
@@ -40,7 +39,7 @@ import { goesByNames, noteUse, safeEvictionFeature } from '../features.ts';
 import { History } from '../history/history.ts';
 import { isFinalized } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
-import { keptAttributes, registerDot, type Attributes } from './attributes.ts';
+import { attributesOfWrite, keptAttributes, type Attributes } from './attributes.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
 import { keptGiven, renamedFrom, type Holding, type KeyRecord } from './key-record.ts';
@@ -444,22 +443,17 @@ export class Values {
         lease: exact !== null ? exact.lease : typeof lease === 'string' ? lease : this.keptSession(current, value),
         lockIndex: exact?.lockIndex,
         given: isNewest ? renamedFrom(op, given) : keptGiven(value, current),
-        attributes: keptAttributes(value, current) ?? this.#attributesOf(op, value, isLeased),
+        attributes:
+          keptAttributes(value, current) ??
+          (isFinalized(header.clusterVersion)
+            ? attributesOfWrite(value, { dot: op.dot, note: this.history.note, isLeased })
+            : undefined),
       },
       current,
       region,
     );
     if (isTombstone(value)) this.#addTombstone(key, value, at ?? this.own.place());
     return { value, changed: true, discarded: merged.discarded };
-  }
-
-  /** The attributes of the operation that is being applied, if `value` holds its register. */
-  #attributesOf(op: Operation, value: Value, isLeased: boolean): Attributes | undefined {
-    const { note } = this.history;
-    if ((note === null && !isLeased) || !isFinalized(this.#parts.header.clusterVersion)) return undefined;
-    const dot = registerDot(value);
-    if (dot === null || !equalDots(dot, op.dot)) return undefined;
-    return { note: note ?? undefined, isLeased: isLeased || undefined };
   }
 
   #addTombstone(key: string, value: Value, at: Place): void {
