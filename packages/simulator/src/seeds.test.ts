@@ -26,7 +26,7 @@ it('money moves between partitions, and the sum stays the same', async () => {
 });
 
 it('an upgrade is finalized while regions are evicted', async () => {
-  const { sometimes } = await expectNoViolation(11, '--evictions --upgrade');
+  const { sometimes } = await expectNoViolation(42, '--evictions --upgrade');
   expect(sometimes['finalized under faults']).toBeGreaterThan(0);
 });
 
