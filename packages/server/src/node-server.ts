@@ -14,7 +14,6 @@ import { makeAdminApi } from './admin/face.ts';
 import { KeptRules } from './access/kept-rules.ts';
 import { NodeAccess } from './access/node-access.ts';
 import { configuredRegions, unnamedRegionWarnings } from './admin/unnamed-regions.ts';
-import { peerWarning, upgradeWarnings } from './admin/upgrade.ts';
 import { addRelay } from './admin/relay.ts';
 import { factsOf, reportNews } from './admin/reporter.ts';
 import { BackgroundScrub } from './background.ts';
@@ -39,6 +38,7 @@ import { PeerMesh } from './peers/mesh.ts';
 import type { BootstrapCheck } from './peers/bootstrap-check.ts';
 import { cryptoRandom } from './random.ts';
 import { LinkedRegions } from './region-link.ts';
+import { nodeWarnings } from './node-warnings.ts';
 import { nodeMetrics } from './node-metrics.ts';
 import { advertisedUrls, contactsOf, helloOf, type NodeServerParts, type Urls } from './node-parts.ts';
 import { isOpen } from './reload.ts';
@@ -475,13 +475,7 @@ export class NodeServer {
       uptimeSeconds: Math.round(process.uptime()),
       stopping: this.#stopped !== null,
       exposed: this.#exposure(),
-      warnings: [
-        ...(this.#replica?.placementWarnings() ?? []),
-        ...(this.#links?.warnings() ?? []),
-        ...(this.#mesh?.versionRefusals().map(peerWarning) ?? []),
-        ...upgradeWarnings(upgrade, config.clusterVersion),
-        ...unnamedRegionWarnings(config, this.#regions()),
-      ],
+      warnings: nodeWarnings(config, { replica: this.#replica, links: this.#links, mesh: this.#mesh, upgrade }),
       configuredRegions: configuredRegions(config),
       notReady: this.#standing.absence?.detail ?? null,
       clients: this.#gateway.connectionCount,

@@ -4,7 +4,6 @@ import type { PartitionCore } from '../group/core.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
 import type { Command } from '../state/command.ts';
-import { encodeEntryList } from '../state/regions/region-entry.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord, RegionReport } from '../state/regions/region-record.ts';
 import { Announcements, type AnnouncementMessage } from './announcements.ts';
@@ -25,6 +24,7 @@ import {
 import { isSwitchDue, startsOnCausalMerge } from './merge-rule.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
+import { LogPublisher } from './log-publisher.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
 import { currentRelease, previousRelease, type Release } from '../state/cluster-version.ts';
@@ -35,9 +35,6 @@ const reconcileEveryMs = 200;
 const hurryMs = 500;
 /** Regions from the configuration, before any operator's word. */
 const configuredAt: Stamp = { ...stampZero, counter: 1 };
-/** Entries of the own log given to the link and not acknowledged by it. */
-const publishAheadMax = 8_192;
-const publishBytes = 256 * 1_024;
 
 /** One partition's dealings with its counterparts in the other regions. The leader acts; the others only listen. */
 export class RegionLinks {
@@ -57,11 +54,7 @@ export class RegionLinks {
   readonly #reports: Map<RegionId, RegionReport[]> = new Map();
   /** How often in a row a region's digest differed at the same positions. */
   readonly #differing: Map<RegionId, number> = new Map();
-  #publishedLog: ReplicaId | null = null;
-  /** Entries of that log up to here were given to the link, and acknowledged by it. */
-  #offered = 0;
-  #published = 0;
-  #publishedMs = 0;
+  readonly #publisher: LogPublisher;
   #heartbeatMs = Number.NEGATIVE_INFINITY;
   #hurryUntilMs = Number.NEGATIVE_INFINITY;
   #retainedMs = 0;
@@ -84,6 +77,7 @@ export class RegionLinks {
     this.outbound = new Outbound(partition, { heard: this.heard, send });
     this.#lostLogs = new LostLogs(partition, this.heard, send);
     this.#returns = new Returns(partition, this.announcements, send);
+    this.#publisher = new LogPublisher(partition, () => this.#returns.shows());
     this.#earlierLives = new EarlierLives(partition);
   }
 
@@ -93,7 +87,7 @@ export class RegionLinks {
     // A guarded write would be accepted as in a cluster of one region.
     const { turn, state } = this.#partition;
     if (turn.historyDefault.isWanted || state.header.history.isEnabled) this.#addConfigured();
-    this.#publishedLog = null;
+    this.#publisher.elected();
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
     this.logReceiver.heard();
   }
@@ -200,8 +194,7 @@ export class RegionLinks {
   published(origin: ReplicaId, last: number): void {
     if (origin !== this.#partition.state.header.origin) return;
     this.#wake();
-    this.#published = Math.max(this.#published, last);
-    this.#publishedMs = this.#partition.turn.now.monoMs;
+    this.#publisher.acknowledged(last);
   }
 
   tick(): void {
@@ -227,10 +220,7 @@ export class RegionLinks {
       this.#retainedMs = monoMs;
       this.#retain();
     }
-    if (this.#offered > this.#published && monoMs - this.#publishedMs > 5 * turn.options.timing.linkRetryMs) {
-      this.#offered = this.#published;
-      this.#publishedMs = monoMs;
-    }
+    this.#publisher.tick();
   }
 
   /** A call waits for this partition's replication, so latency now matters more than the size of batches. */
@@ -268,7 +258,7 @@ export class RegionLinks {
     if (!this.#partition.isLeader) return;
     this.#returns.tick();
     this.#logSender.flush(this.#isAwaited);
-    if (this.#partition.turn.options.linkHasLog) this.#publish();
+    if (this.#partition.turn.options.linkHasLog) this.#publisher.flush();
   }
 
   /** This replica has applied everything that some other region had when this node first heard from it. */
@@ -454,44 +444,6 @@ export class RegionLinks {
     );
     if (reports.length > 0 || cuts.length > 0 || state.regions.canTrim())
       proposals.proposeOwn({ kind: 'retain', reports, cuts });
-  }
-
-  #publish(): void {
-    const { state, turn } = this.#partition;
-    const { header } = state;
-    const own = header.origins.get(header.origin);
-    if (own === undefined) return;
-    if (this.#publishedLog !== header.origin) {
-      this.#publishedLog = header.origin;
-      this.#offered = this.#published = this.#lowestAcknowledged();
-    }
-    if (this.#offered + 1 < own.first) this.#offered = this.#published = own.first - 1;
-    if (this.#offered === this.#published) this.#publishedMs = turn.now.monoMs;
-    while (this.#offered < own.applied && this.#offered - this.#published < publishAheadMax) {
-      const first = this.#offered + 1;
-      const entries = state.values.log.read(header.origin, first, publishBytes);
-      if (entries.length === 0) return;
-      this.#offered += entries.length;
-      this.#returns.shows();
-      turn.link.publish({
-        partition: linkNumberOf(this.#partition),
-        region: turn.options.region,
-        origin: header.origin,
-        first,
-        last: this.#offered,
-        bytes: encodeEntryList(entries),
-      });
-    }
-  }
-
-  #lowestAcknowledged(): number {
-    const { header, regions } = this.#partition.state;
-    const own = header.origins.get(header.origin);
-    if (own === undefined) return 0;
-    return Math.min(
-      own.applied,
-      ...regions.active().map(({ report }) => report?.positions.get(header.origin) ?? own.first - 1),
-    );
   }
 }
 

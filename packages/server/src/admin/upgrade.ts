@@ -1,6 +1,6 @@
 import type { UpgradeStatus } from '@skerry/replica';
 
-interface Warning {
+export interface Warning {
   readonly what: string;
   readonly todo: string;
 }

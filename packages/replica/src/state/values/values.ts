@@ -39,7 +39,7 @@ import { goesByNames, noteUse, safeEvictionFeature } from '../features.ts';
 import { History } from '../history/history.ts';
 import { isFinalized } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
-import { attributesOfWrite, keptAttributes, type Attributes } from './attributes.ts';
+import { attributesOfWrite, keptAttributes } from './attributes.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
 import { keptGiven, renamedFrom, type Holding, type KeyRecord } from './key-record.ts';
@@ -70,7 +70,7 @@ interface Circumstances {
   readonly at?: Place;
   /** The stamp that its writer gave it, if that was another. */
   readonly given?: Stamp;
-  /** See {@link Attributes}. */
+  /** A lease will delete the value. */
   readonly isLeased?: boolean;
 }
 

@@ -1,0 +1,79 @@
+import type { ReplicaId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { encodeEntryList } from '../state/regions/region-entry.ts';
+import { linkNumberOf } from './link-number.ts';
+
+/** The most entries that the link has been given and has not acknowledged. */
+const publishAheadMax = 8_192;
+const publishBytes = 256 * 1_024;
+
+/** A leader hands its region's log to a link that stores logs, such as NATS. */
+export class LogPublisher {
+  readonly #partition: PartitionCore;
+  readonly #onPublish: () => void;
+  #publishedLog: ReplicaId | null = null;
+  /** The last entry of that log that the link was given, and the last one that it has acknowledged. */
+  #offered = 0;
+  #published = 0;
+  #publishedMs = 0;
+
+  constructor(partition: PartitionCore, onPublish: () => void) {
+    this.#partition = partition;
+    this.#onPublish = onPublish;
+  }
+
+  elected(): void {
+    this.#publishedLog = null;
+  }
+
+  acknowledged(last: number): void {
+    this.#published = Math.max(this.#published, last);
+    this.#publishedMs = this.#partition.turn.now.monoMs;
+  }
+
+  /** Offers entries again if the link has not acknowledged them in time. */
+  tick(): void {
+    const { now, options } = this.#partition.turn;
+    if (this.#offered <= this.#published || now.monoMs - this.#publishedMs <= 5 * options.timing.linkRetryMs) return;
+    this.#offered = this.#published;
+    this.#publishedMs = now.monoMs;
+  }
+
+  flush(): void {
+    const { state, turn } = this.#partition;
+    const { header } = state;
+    const own = header.origins.get(header.origin);
+    if (own === undefined) return;
+    if (this.#publishedLog !== header.origin) {
+      this.#publishedLog = header.origin;
+      this.#offered = this.#published = this.#lowestAcknowledged();
+    }
+    if (this.#offered + 1 < own.first) this.#offered = this.#published = own.first - 1;
+    if (this.#offered === this.#published) this.#publishedMs = turn.now.monoMs;
+    while (this.#offered < own.applied && this.#offered - this.#published < publishAheadMax) {
+      const first = this.#offered + 1;
+      const entries = state.values.log.read(header.origin, first, publishBytes);
+      if (entries.length === 0) return;
+      this.#offered += entries.length;
+      this.#onPublish();
+      turn.link.publish({
+        partition: linkNumberOf(this.#partition),
+        region: turn.options.region,
+        origin: header.origin,
+        first,
+        last: this.#offered,
+        bytes: encodeEntryList(entries),
+      });
+    }
+  }
+
+  #lowestAcknowledged(): number {
+    const { header, regions } = this.#partition.state;
+    const own = header.origins.get(header.origin);
+    if (own === undefined) return 0;
+    return Math.min(
+      own.applied,
+      ...regions.active().map(({ report }) => report?.positions.get(header.origin) ?? own.first - 1),
+    );
+  }
+}
