@@ -1,4 +1,5 @@
-import { connect, TimeoutError, type ConnectionOptions, type NatsConnection } from '@nats-io/transport-node';
+import { TimeoutError, type ConnectionOptions, type NatsConnection } from '@nats-io/transport-node';
+import { connect } from './connect.ts';
 import { reasonOf } from './context.ts';
 
 /**
