@@ -123,7 +123,8 @@ export class MemberFaults {
       const leader = here.find((state) => state?.role === 'leader');
       if (leader === undefined || here.some((state) => state === undefined || state.applied < leader.commit))
         return false;
-      if (leader.voters.length !== holders.length) return false;
+      // A paused leader may have been deposed without knowing it, and then lacks what its successor has committed.
+      if (here.some((state) => state?.term !== leader.term) || leader.voters.length !== holders.length) return false;
     }
     return true;
   }
