@@ -121,6 +121,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   aheadShared: null,
   voterRecord: null,
   removeRemote: null,
+  nextLogKeepingLeases: null,
 };
 
 /** The same for the results that sessions keep. */

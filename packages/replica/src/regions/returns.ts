@@ -1,6 +1,7 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
+import { isFinalized } from '../state/cluster-version.ts';
 import { goesByNames } from '../state/features.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
@@ -14,6 +15,8 @@ type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
 const outMsMin = 1_000;
 /** A region whose positions stay below its last report for this many retries is sent the state, whatever its merge rule. */
 const fallenRetriesMax = 15;
+/** A sole survivor that cannot keep its leases waits for those with at most this TTL. It accepts no writes meanwhile. */
+const leaseWaitMsMax = 60_000;
 
 /**
  * The leader's dealings with regions that come back: after an eviction, with empty disks, or put back to a backup. None of them stops
@@ -33,6 +36,8 @@ export class Returns {
   #shown: number | null = null;
   /** This leader has proposed the end of this log. */
   #ending: ReplicaId | null = null;
+  /** When the holders of this region's leases have noticed the outage, on the monotonic clock; null until it is needed. */
+  #leasesOverMs: number | null = null;
 
   constructor(
     partition: PartitionCore,
@@ -50,6 +55,7 @@ export class Returns {
     this.#fallen.clear();
     this.#shown = null;
     this.#ending = null;
+    this.#leasesOverMs = null;
   }
 
   /** Others may come to have the own log as far as it goes now. */
@@ -145,13 +151,27 @@ export class Returns {
     const mayBegin = proposals.isLogOver ? !goesByNames(state.header) : isSwitchDue(this.#partition);
     const commands = mayBegin ? [{ kind: 'goByNames' } as const] : [];
     if (commands.length === 0 && !goesByNames(state.header)) return;
+    const kind = this.#nextLogKind();
+    if (kind === null) return;
     this.#partition.linkCounters.setBacks++;
     const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
     const keptDots = turn.restored.keptDots(this.#partition.id, origin);
     const skip = state.header.history.generation > 0 ? [{ kind: 'historyRestored', origin } as const] : [];
-    if (!proposals.proposeTogether([...commands, ...skip, { kind: 'nextLog', ended: origin, at, keptDots }])) return;
+    if (!proposals.proposeTogether([...commands, ...skip, { kind, ended: origin, at, keptDots }])) return;
     this.#ending = origin;
     // Nodes that were restored without `--restored` have kept the epoch of the lost history.
     if (!proposals.isLogOver) turn.epoch.begin();
+  }
+
+  /**
+   * The holders of a sole survivor's leases may still rely on them, so the leases continue. The previous release can only end them
+   * with the log: then this returns null until their TTL has passed.
+   */
+  #nextLogKind(): 'nextLog' | 'nextLogKeepingLeases' | null {
+    const { state, proposals, turn } = this.#partition;
+    if (turn.options.isSoleVoter !== true || !proposals.isLogOver) return 'nextLog';
+    if (isFinalized(state.header.clusterVersion)) return 'nextLogKeepingLeases';
+    this.#leasesOverMs ??= turn.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
+    return turn.now.monoMs < this.#leasesOverMs ? null : 'nextLog';
   }
 }

@@ -269,6 +269,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   ],
   newLog: [{ kind: 'newLog', ended: replicaId(21), at: stamp(7) }],
   nextLog: [{ kind: 'nextLog', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
+  nextLogKeepingLeases: [{ kind: 'nextLogKeepingLeases', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
   program: [
     { kind: 'program', id, steps: [{ kind: 'put', key: 'k', value: text('v') }] },
     {

@@ -4,6 +4,7 @@ import { ExactDeletes } from './exact-deletes.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 import { leasedBy } from '../state/leases/lease-owner.ts';
+import { isFinalized } from '../state/cluster-version.ts';
 
 /** Records that one tick looks at, and keys that it ends: a few milliseconds at most. */
 const looksMax = 512;
@@ -15,11 +16,11 @@ const endsMax = 64;
 const globalVoteKey = /^skerry\/(?:lock|election)\/.*@global\/vote\//s;
 
 /**
- * Leader: deletes what hung on leases of a region that is out. An eviction alone says that a region is gone: one that is silent may
- * have holders who live.
+ * Leader: deletes the leased keys whose lease no longer exists, because their region was evicted, rebuilt or restored. A region that is
+ * only silent may still have live holders, so its keys stay.
  *
- * Each delete takes away that one write and nothing later, as its stamp is the lowest that follows the write's. So two regions may
- * both delete a lock, and whoever took it in between keeps it.
+ * Each delete has the lowest timestamp that follows the write's, so it removes nothing later. Two regions may therefore both delete
+ * a lock, and a client that took it in between keeps it.
  */
 export class LostLeases {
   readonly #partition: PartitionCore;
@@ -50,7 +51,7 @@ export class LostLeases {
     // Nothing takes effect while the state is being replaced.
     if (header.reseeding !== null) return;
     const lost = this.#lostLogs();
-    const looked = Array.from(lost, ([origin, isOut]) => `${origin}${isOut ? ' out' : ''}`).join();
+    const looked = Array.from(lost, ([origin, progress]) => `${origin} ${progress}`).join();
     if (looked !== this.#looked) {
       this.#looked = looked;
       this.#from = lost.size === 0 ? null : keys.userFrom;
@@ -66,7 +67,7 @@ export class LostLeases {
       if (mayBeLeased(record)) {
         const stored = viewKeyRecord(record);
         const key = place.slice(keys.userFrom.length);
-        const origin = globalVoteKey.test(key) ? null : leasedBy(key, stored);
+        const origin = stored.lease !== null || globalVoteKey.test(key) ? null : leasedBy(key, stored);
         if (origin !== null && lost.has(origin) && (ends++ === endsMax || !this.#end(key, stored.value))) return;
       }
       this.#from = `${place}\0`;
@@ -75,15 +76,18 @@ export class LostLeases {
     if (looks < looksMax) this.#from = null;
   }
 
-  /** Logs that their regions write no more, and whether these are out still: then more of them may come. */
-  #lostLogs(): Map<ReplicaId, boolean> {
-    const { header, regions } = this.#partition.state;
-    const { region: own } = this.#partition.turn.options;
-    const lost: Map<ReplicaId, boolean> = new Map();
-    for (const [origin, { region, ended, endedAt }] of header.origins) {
+  /** The logs whose leases are lost. A log's text changes whenever more of its keys may have arrived. */
+  #lostLogs(): Map<ReplicaId, string> {
+    const { state, turn } = this.#partition;
+    const { header, regions } = state;
+    // A sole survivor keeps its leases across a new log, so only the log's own region knows which of them are lost.
+    const endsForOthers = !isFinalized(turn.versions.cluster);
+    const lost: Map<ReplicaId, string> = new Map();
+    for (const [origin, { region, applied, ended, endedAt }] of header.origins) {
       if (origin === header.origin) continue;
-      const isOut = regions.isOut(region);
-      if (isOut || ended || endedAt !== null || region === own) lost.set(origin, isOut);
+      if (regions.isOut(region)) lost.set(origin, 'evicted');
+      else if (region === turn.options.region) lost.set(origin, String(applied));
+      else if (endsForOthers && (ended || endedAt !== null)) lost.set(origin, 'ended');
     }
     return lost;
   }

@@ -81,3 +81,37 @@ it('a leader that survives keeps a write that it acknowledged just before the cr
   healed(world);
   expect(totals(world)).toEqual([101, 101]);
 });
+
+const grant = (lease: string, ttlMs: number): Operation => ({ kind: 'leaseGrant', lease, ttlMs, key: lease });
+const hold = (lease: string): Operation => ({ ...set(lease, 'held'), lease }) as Operation;
+const seen = (world: RegionsWorld, key: string): unknown[] =>
+  world.regions.map((region) => valueOf(world.ask(region, get(key))));
+
+it('a sole survivor keeps the leases that it knows, and frees the keys of the others', () => {
+  const world = started(2, { nodes: [3, 1] });
+  for (const operation of [grant('known', 20_000), hold('known')]) world.ask('r1', operation);
+  world.run(1_000);
+  surviveWithout(world, [grant('unknown', 600_000), hold('unknown')]);
+  healed(world);
+  for (let i = 0; i < 3; i++) {
+    expect(write(world, { kind: 'leaseKeepAlive', lease: 'known', key: 'known' })).toMatchObject({ ttlMs: 20_000 });
+    world.run(10_000);
+  }
+  expect(seen(world, 'known')).toEqual(['held', 'held']);
+  expect(seen(world, 'unknown')).toEqual([null, null]);
+  world.run(12_000);
+  expect(seen(world, 'known')).toEqual([null, null]);
+});
+
+it('a sole survivor that is not finalized ends its leases only after their TTL', () => {
+  const world = started(2, { nodes: [3, 1], upgraded: ['r1', 'r2'] });
+  for (const operation of [grant('lock', 8_000), hold('lock'), grant('long', 3_600_000)]) world.ask('r1', operation);
+  world.run(1_000);
+  surviveWithout(world, []);
+  world.heal();
+  world.run(7_000);
+  expect(seen(world, 'lock')).toEqual(['held', 'held']);
+  world.run(4_000);
+  expect(seen(world, 'lock')).toEqual([null, null]);
+  expect(write(world, set('k', 'v'))).toMatchObject({ outcome: 'applied' });
+});

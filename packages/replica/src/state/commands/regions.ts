@@ -17,7 +17,9 @@ export type RegionCommand =
   | { readonly kind: 'discardHeld'; readonly origin: ReplicaId }
   /** Of partition 0. */
   | { readonly kind: 'voterRecord'; readonly record: VoterRecord }
-  | ({ readonly kind: 'nextLog' } & NextLog);
+  | ({ readonly kind: 'nextLog' } & NextLog)
+  /** Like `nextLog`, but the leases continue. It needs a finalized cluster. */
+  | ({ readonly kind: 'nextLogKeepingLeases' } & NextLog);
 
 export const regions: Changes<RegionCommand> = {
   remote: {
@@ -77,5 +79,10 @@ export const regions: Changes<RegionCommand> = {
       if (log.ended === header.origin) leases.endAll(header.clusterMs);
       all.beginLog(log);
     },
+  },
+  nextLogKeepingLeases: {
+    code: 125,
+    fields: { ended: replica, at: stamp, keptDots: count },
+    apply: ({ regions: all }, log) => all.beginLog(log),
   },
 };

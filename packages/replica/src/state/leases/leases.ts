@@ -193,6 +193,12 @@ export class Leases {
     return Array.from(this.#store.scan({ from: this.#keys.lease(mark), to }), ({ key }) => key.slice(from.length));
   }
 
+  /** The longest TTL of a client's lease, among those of at most `limitMs`; 0 if there is none. */
+  longestTtlMs(limitMs: number): number {
+    const ttls = this.namesFrom('').map((lease) => this.find(lease)?.ttlMs ?? 0);
+    return ttls.reduce((longest, ttlMs) => (ttlMs > limitMs ? longest : Math.max(longest, ttlMs)), 0);
+  }
+
   /** The time of all leases is over, and no renewal gives them more. */
   endAll(clusterMs: number): void {
     const notes = new Set(this.namesFrom(noteMark));
