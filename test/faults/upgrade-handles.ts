@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { binOf, clientOf, releases, whyNoBuilds, type Release } from './lib/builds.ts';
+import { binOf, clientOf, previousRelease, releases, whyNoBuilds, type Release } from './lib/builds.ts';
 import { skerryBin, type RegionNode } from './lib/region-node.ts';
 import { withRegion, type Region } from './lib/region.ts';
 import { report, type Scenario } from './lib/scenario.ts';
@@ -50,8 +50,8 @@ async function upgrade(region: Region, release: Release): Promise<string[]> {
     );
 
     const violations: string[] = [];
-    // Nodes of 0.1 cannot run beside this version, so they all restart together.
-    for (const nodes of release === '0.1' ? [region.nodes] : region.nodes.map((node) => [node])) {
+    // Nodes of 0.1 and 0.2 cannot run beside this version, so they all restart together.
+    for (const nodes of release === previousRelease ? region.nodes.map((node) => [node]) : [region.nodes]) {
       await Promise.all(nodes.map((node) => node.stop()));
       for (const node of nodes) node.start({ bin: skerryBin });
       await region.ready();
