@@ -90,7 +90,10 @@ describe('skerry dev with several regions', { timeout: 180_000 }, () => {
     expect((await dev.skerry('kv', 'get', 'a', '--home', 'region-9')).err).toContain(
       'no region named region-9 is known',
     );
-    expect(await dev.skerry('kv', 'history', 'a', '--home', 'region-2')).toMatchObject({ code: 0, err: '' });
+    expect(await dev.skerry('kv', 'history', 'a', '--home', 'region-2')).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('These are the revisions of region-2') as string,
+    });
     const locking = await dev.skerry('lock', 'l', '--endpoint', endpoints[0] ?? '', '--timeout', '300', '--', 'true');
     expect(locking.code).toBe(3);
 
