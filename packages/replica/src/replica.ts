@@ -170,6 +170,7 @@ export class Replica {
     const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
     const terms = partitions.map(({ raft }) => raft.status().term);
     restored.note(writer, logs, terms);
+    restored.isSurvivor = options.restoredAs === undefined;
     this.#quorumless.beginAnew();
   }
 

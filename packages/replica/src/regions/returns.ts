@@ -169,7 +169,7 @@ export class Returns {
    */
   #nextLogKind(): 'nextLog' | 'nextLogKeepingLeases' | null {
     const { state, proposals, turn } = this.#partition;
-    if (turn.options.isSoleVoter !== true || !proposals.isLogOver) return 'nextLog';
+    if (!proposals.isLogOver || !turn.restored.isSurvivor) return 'nextLog';
     if (isFinalized(state.header.clusterVersion)) return 'nextLogKeepingLeases';
     this.#leasesOverMs ??= turn.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
     return turn.now.monoMs < this.#leasesOverMs ? null : 'nextLog';

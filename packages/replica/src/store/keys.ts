@@ -28,6 +28,8 @@ export const admittedKey = 'm/admitted';
 export const versionKey = 'm/version';
 export const synchronizedKey = 'm/synchronized';
 export const restoredKey = 'm/restored';
+/** Present if the last recovery was that of a sole survivor. */
+export const survivorKey = 'm/survivor';
 export const historyDefaultKey = 'm/history';
 export const slicesKey = 'm/slices';
 

@@ -1,6 +1,6 @@
 import { randomHex, replicaId, type PartitionId, type Random, type ReplicaId } from '@skerry/base';
 import { decoded, encoded, count, record, list, replica } from '../state/record.ts';
-import { restoredKey } from '../store/keys.ts';
+import { restoredKey, survivorKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
 /** The log of this region in one partition, and how many of its dots were given as far as a disk knows. Origin 0: it has none. */
@@ -43,6 +43,16 @@ export class Restored {
     this.writer = writer;
     this.#terms = terms;
     this.#save(logs);
+  }
+
+  /** Stored, because the node may restart without its flag before the new log begins. */
+  get isSurvivor(): boolean {
+    return this.#store.get(survivorKey) !== undefined;
+  }
+
+  set isSurvivor(isSurvivor: boolean) {
+    if (isSurvivor) this.#store.put(survivorKey, new Uint8Array());
+    else this.#store.delete(survivorKey);
   }
 
   /** The backup's Raft log can be ahead of its saved state. A region log that those entries begin belongs to the backup too. */

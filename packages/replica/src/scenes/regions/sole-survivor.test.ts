@@ -103,11 +103,14 @@ it('a sole survivor keeps the leases that it knows, and frees the keys of the ot
   expect(seen(world, 'known')).toEqual([null, null]);
 });
 
-it('a sole survivor that is not finalized ends its leases only after their TTL', () => {
+it('a sole survivor that is not finalized ends its leases only after their TTL, also across a restart', () => {
   const world = started(2, { nodes: [3, 1], upgraded: ['r1', 'r2'] });
   for (const operation of [grant('lock', 8_000), hold('lock'), grant('long', 3_600_000)]) world.ask('r1', operation);
   world.run(1_000);
   surviveWithout(world, []);
+  world.run(200);
+  world.world('r1').crash('n1');
+  world.world('r1').start('n1');
   world.heal();
   world.run(7_000);
   expect(seen(world, 'lock')).toEqual(['held', 'held']);
