@@ -59,6 +59,8 @@ export type WriteOperation =
       readonly consistent: boolean;
       readonly w?: number;
       readonly message?: string;
+      /** Removes only the writes of other regions, once the cluster is finalized. Its ticket cannot be resolved. */
+      readonly remoteOnly?: boolean;
     }
   /** A write of any type but the register; WRONG_TYPE if the key is there with another one. */
   | {

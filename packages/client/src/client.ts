@@ -207,7 +207,7 @@ export class Client extends HistoryCalls {
    * atomic: keys written meanwhile may survive, and an aborted or timed-out call may have deleted some keys.
    */
   deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
-    return deletePrefix({ db: this, confirm: this.typed.confirm, nowMs: () => this.#host.nowMs() }, prefix, options);
+    return deletePrefix({ db: this, calls: this.#calls, nowMs: () => this.#host.nowMs() }, prefix, options);
   }
 
   /** Returns a handle to the Automerge document at `key`. A new document starts as `options.initial`. */

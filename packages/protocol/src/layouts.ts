@@ -136,7 +136,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     get: [0, { key: keyText, consistent: bool, r: optional(positive) }],
     set: [1, { key: keyText, value: binary, consistent: bool, w: optional(positive), lease: optional(lease), message }],
     swap: [2, { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease), message }],
-    delete: [3, { key: keyText, consistent: bool, w: optional(positive), message }],
+    delete: [3, { key: keyText, consistent: bool, w: optional(positive), message, remoteOnly: added(bool) }],
     list: [4, { prefix: keyText, after: keyText, limit: positive, consistent: bool, keysOnly: bool }],
     txn: [
       5,

@@ -139,7 +139,14 @@ const operation = z.discriminatedUnion('kind', [
     lease: lease.exactOptional(),
     message,
   }),
-  z.strictObject({ kind: z.literal('delete'), key, consistent: z.boolean(), w: positive.exactOptional(), message }),
+  z.strictObject({
+    kind: z.literal('delete'),
+    key,
+    consistent: z.boolean(),
+    w: positive.exactOptional(),
+    message,
+    remoteOnly: z.boolean().exactOptional(),
+  }),
   z.strictObject({
     kind: z.literal('list'),
     prefix: key,

@@ -63,6 +63,28 @@ test('every type waits for regions, also in a repeated call that has nothing lef
   expect(await repeated.json()).toMatchObject({ deleted: 0 });
 });
 
+test('a prefix delete that waits for regions applies at once, and spares later local writes', async () => {
+  const [db, far] = [await clientOf(1), await clientOf(3)];
+  const setAll = (client: Client, name: string, options = {}): Promise<unknown> =>
+    Promise.all(['ws', 'http'].map((api) => client.set(`purged/${api}/${name}`, name, options)));
+  const keysIn = async (client: Client, options = {}): Promise<string[]> =>
+    (await client.list('purged/', options)).entries.map(({ key }) => key);
+  await setAll(db, 'old', { regions: 'all' });
+  for (const other of ['region-1', 'region-2']) await dev.skerry('chaos', 'cut', 'region-3', other);
+  await setAll(db, 'unseen', { regions: 'majority' });
+
+  const deletes = Promise.all([
+    far.deletePrefix('purged/ws/', { regions: 'majority' }),
+    fetch(`${urlOf(3, 'http')}/v1/kv?prefix=purged/http/&regions=majority`, { method: 'DELETE' }).then((r) => r.json()),
+  ]);
+  await vi.waitFor(async () => expect(await keysIn(far)).toEqual([]), 5_000);
+  await setAll(far, 'later');
+  await dev.skerry('chaos', 'heal');
+
+  expect(await deletes).toMatchObject([{ deleted: 2 }, { deleted: 2 }]);
+  expect(await keysIn(db, { regions: 'all' })).toEqual(['purged/http/later', 'purged/ws/later']);
+});
+
 test('region evict names the locks that it would free', async () => {
   const far = await clientOf(3);
   const lease = await far.lease(60_000, { key: 'held' });

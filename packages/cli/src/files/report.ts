@@ -95,7 +95,9 @@ export class Copy {
       terminal.err(verbose ? listed('left out', this.#leftOut) : counted('left out', this.#leftOut));
       if (!verbose && skipped.length > 0) terminal.err('use -v to list them\n');
       const removal = removed === null ? '' : `; removed ${countOf(removed, 'file')}`;
-      terminal.out(`${this.#done} ${countOf(keys, 'key')}, ${bytes} bytes; skipped ${skipped.length}${removal}\n`);
+      terminal.out(
+        `${this.#done} ${countOf(keys, 'key')}, ${countOf(bytes, 'byte')}; skipped ${skipped.length}${removal}\n`,
+      );
     }
     return skipped.every(({ harmless }) => harmless === true) ? exitCode.valid : exitCode.incomplete;
   }

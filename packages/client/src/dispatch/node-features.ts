@@ -22,14 +22,29 @@ export function refusalOfFeatures(
   return null;
 }
 
-/** Adds `regions`. Drops the message for a node that would reject it: such a node's region records no history. */
+/** Nodes announce their release since 0.4. */
+function announcesRelease({ features }: Node): boolean {
+  return [...features].some((word) => word.startsWith('release='));
+}
+
+/**
+ * Adds `regions`. Drops the fields that the node would reject: without `history` its region records no message, and before 0.4 its
+ * cluster is not finalized, which makes `remoteOnly` void.
+ */
 export function withAddedFields(
   message: RequestMessage,
   { regions, operation }: CallRequest,
-  { features }: Node,
+  node: Node,
 ): RequestMessage {
   const sent = regions === undefined ? message : { ...message, regions };
-  if (!('message' in operation) || features.has(historyFeature)) return sent;
-  const { message: _, ...known } = operation;
-  return { ...sent, operation: known };
+  let known = operation;
+  if (known.kind === 'delete' && 'remoteOnly' in known && !announcesRelease(node)) {
+    const { remoteOnly: _, ...rest } = known;
+    known = rest;
+  }
+  if ('message' in known && !node.features.has(historyFeature)) {
+    const { message: _, ...rest } = known;
+    known = rest;
+  }
+  return known === operation ? sent : { ...sent, operation: known };
 }

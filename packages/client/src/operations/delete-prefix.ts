@@ -1,5 +1,6 @@
 import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
+import { itself, type KeyCalls } from './key-calls.ts';
 import type { Txn, TxnResponse } from './txn.ts';
 import type {
   CallOptions,
@@ -25,16 +26,20 @@ interface Store {
 
 interface Parts {
   readonly db: Store;
-  readonly confirm: (options: DeleteOptions) => Promise<{ readonly timeout: boolean } | null>;
+  readonly calls: KeyCalls;
   readonly nowMs: () => number;
 }
 
-/** See {@link Client.deletePrefix}. */
+/**
+ * See {@link Client.deletePrefix}. With `regions`, it works like a removal of one key (I19): the first pass deletes what the region has,
+ * and the second removes only the writes that a read of those regions brings in.
+ */
 export async function deletePrefix(
-  { db, confirm, nowMs }: Parts,
+  parts: Parts,
   prefix: string,
   { all = false, onProgress, ...options }: DeletePrefixOptions,
 ): Promise<DeletePrefixResponse> {
+  const { db, calls, nowMs } = parts;
   checkPrefix(prefix);
   checkKinds({ ...options, all });
   if (onProgress !== undefined && typeof onProgress !== 'function')
@@ -45,36 +50,45 @@ export async function deletePrefix(
   /** For the call that comes next: what is left of the deadline, which is that of all together. */
   const call = (): DeleteOptions =>
     options.blocking === false ? { ...options, timeoutMs: Math.max(0, untilMs - nowMs()) } : options;
-  const list = (after: string): Promise<Page> => {
-    const { w: _, ...reading } = call();
-    const page = db.list(prefix, { ...reading, after, limit: stepKeys, keysOnly: true });
-    // It is asked for ahead, and forgotten where the step before it fails.
-    page.catch(() => {});
-    return page;
-  };
+  const hasSecondPass = calls.regionsOf(options) !== 1;
+  const local = (): DeleteOptions => (hasSecondPass ? { ...call(), regions: 1 } : call());
   let deleted = 0;
   let region: string | null = null;
-  try {
+  /** Returns false if the deadline has passed. */
+  const pass = async (listing: () => DeleteOptions, remove: (key: string) => Promise<End>): Promise<boolean> => {
+    const list = (after: string): Promise<Page> => {
+      const { w: _, ...reading } = listing();
+      const page = db.list(prefix, { ...reading, after, limit: stepKeys, keysOnly: true });
+      // The page is requested ahead, and is dropped if the step before it fails.
+      page.catch(() => {});
+      return page;
+    };
     for (let asked: Promise<Page> | null = list(''); asked !== null;) {
       const page: Page = await asked;
       asked = page.next === null ? null : list(page.next);
       region = page.region ?? region;
-      if (page.timeout) return { deleted, timeout: true, region };
-      const ends = await Promise.allSettled(page.entries.map(({ key }) => deleteOne(db, key, call())));
+      if (page.timeout) return false;
+      const ends = await Promise.allSettled(page.entries.map(({ key }) => remove(key)));
       deleted += ends.filter((end) => end.status === 'fulfilled' && end.value === 'deleted').length;
       onProgress?.(deleted);
       const failed = ends.find((end) => end.status === 'rejected');
       if (failed !== undefined) throw failed.reason;
-      if (ends.some((end) => end.status === 'fulfilled' && end.value === 'timeout'))
-        return { deleted, timeout: true, region };
+      if (ends.some((end) => end.status === 'fulfilled' && end.value === 'timeout')) return false;
     }
-    return { deleted, timeout: (await confirm(call()))?.timeout ?? false, region };
+    return true;
+  };
+  try {
+    const isDone =
+      (await pass(local, (key) => deleteOne(db, key, local()))) &&
+      (!hasSecondPass || (await pass(call, (key) => deleteRemoteWrites(parts, key, local))));
+    const timeout = !isDone || (await calls.confirm(call()))?.timeout === true;
+    return { deleted, timeout, region };
   } catch (error) {
     throw error instanceof SkerryError ? afterSome(error, deleted) : error;
   }
 }
 
-type End = 'deleted' | 'gone' | 'timeout';
+type End = 'deleted' | 'gone' | 'kept' | 'timeout';
 
 /** A consistent one looks and deletes in one step: of two who delete the same key at once, one counts it. */
 async function deleteOne(
@@ -90,6 +104,15 @@ async function deleteOne(
   const { valid, succeeded } = await db.txn(ifAny, options satisfies CallOptions);
   if (!valid) return 'timeout';
   return succeeded ? 'gone' : 'deleted';
+}
+
+/** Counts the key as deleted unless a local write keeps it. */
+async function deleteRemoteWrites({ db, calls }: Parts, key: string, options: () => DeleteOptions): Promise<End> {
+  const operation = { kind: 'delete', key, consistent: true, remoteOnly: true } as const;
+  if (!(await calls.call(operation, options(), itself)).valid) return 'timeout';
+  const { valid, succeeded } = await db.txn({ if: [{ key, version: null }] }, options());
+  if (!valid) return 'timeout';
+  return succeeded ? 'deleted' : 'kept';
 }
 
 /** Who repeats the call deletes the rest. */

@@ -140,13 +140,19 @@ export class KeyCalls {
     return this.#regions.call(request, itself);
   }
 
+  /** The number of regions that a write with these options waits for. */
+  regionsOf({ consistent = true, regions }: UpdateOptions): RegionCount {
+    return consistent ? (regions ?? this.#regionCount) : 1;
+  }
+
   /**
    * Completes a write with `regions` that found its work already done, because an earlier attempt may have timed out before other regions
    * confirmed it. Returns null if the call waits for no other region.
    */
-  async confirm({ consistent = true, regions, ...options }: UpdateOptions): Promise<Confirmation | null> {
-    const count = regions ?? this.#regionCount;
-    if (!consistent || count === 1) return null;
+  async confirm(given: UpdateOptions): Promise<Confirmation | null> {
+    const { consistent: _, ...options } = given;
+    const count = this.regionsOf(given);
+    if (count === 1) return null;
     const { settlement } = await this.ask({ kind: 'replicated' }, { ...options, regions: count, catchUpMs: 0 }, null);
     const { timeout, replicatedTo } =
       settlement.kind === 'expired' ? { timeout: true, replicatedTo: [] } : expect(settlement.answer, 'replicated');

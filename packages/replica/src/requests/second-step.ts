@@ -25,6 +25,11 @@ export function isRemoval(operation: Operation): operation is Removal {
   return 'action' in operation.change && ['remove', 'disable', 'reset'].includes(operation.change.action);
 }
 
+/** True for a delete that is only a second step. Until the finalization it is an ordinary delete, as in the previous release. */
+export function isRemoteOnly({ state }: Partition, operation: Removal): boolean {
+  return operation.kind === 'delete' && operation.remoteOnly === true && isFinalized(state.header.clusterVersion);
+}
+
 /**
  * Repeats a removal for the writes that have arrived from other regions since its first step (I19). The command names these writes, so
  * it removes no later write even if it commits after the deadline. The caller repeats a step that is not applied.

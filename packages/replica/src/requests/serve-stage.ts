@@ -43,7 +43,7 @@ import { idAtVersion } from './failed-condition.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
 import { partitionsOf } from './route.ts';
-import { isRemoval, submitSecondStep } from './second-step.ts';
+import { isRemoteOnly, isRemoval, submitSecondStep } from './second-step.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import type { Upgrade } from '../admin/upgrade.ts';
 
@@ -243,7 +243,7 @@ export class ServeStage {
     const partition = this.#servingKey(open, assertPresent(keys[0], 'a write names a key'));
     const full = id.idempotency === undefined || id.retry ? null : this.#refusalOfNewKey(partition, id.idempotency);
     if (full !== null) return full;
-    if (open.request.isSecondStep === true && isRemoval(operation)) {
+    if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(partition, operation))) {
       submitSecondStep(partition, { operation, id, timeoutMs, asker: open });
       return null;
     }

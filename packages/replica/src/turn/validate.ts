@@ -34,6 +34,8 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
     case 'purge':
     case 'read':
     case 'delete':
+      if (operation.kind === 'delete' && operation.remoteOnly === true && !operation.consistent)
+        return { code: 'BAD_REQUEST', detail: 'remoteOnly requires a consistent delete' };
       return refusalOfKey(operation.key, limits);
     case 'update':
       if (!operation.consistent && needsQuorum(operation.change.type))

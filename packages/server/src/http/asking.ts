@@ -101,6 +101,17 @@ export class Asking {
     return parameters;
   }
 
+  /** Runs calls of the request that must not wait for other regions. No other call of the request may begin meanwhile. */
+  async withoutRegions<T>(reply: FastifyReply, calls: () => Promise<T>): Promise<T> {
+    const regions = this.#regions.get(reply);
+    this.#regions.delete(reply);
+    try {
+      return await calls();
+    } finally {
+      if (regions !== undefined) this.#regions.set(reply, regions);
+    }
+  }
+
   /** The request's idempotency key, scoped to `target`. */
   idempotency(reply: FastifyReply, target: string): Idempotency | undefined {
     return idempotencyOf(reply, { target, keepMs: this.#options.limits.idempotencyKeepMs });

@@ -1,5 +1,5 @@
 import type { HttpDeletedResponse } from '@skerry/protocol';
-import type { WriteOperation } from '@skerry/replica';
+import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Asking } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
@@ -9,6 +9,13 @@ import { HttpError } from './problem.ts';
 
 /** Keys that are deleted side by side; the next ones follow when they are gone, so that others have their turn. */
 const stepKeys = 128;
+
+type ListAnswer = Extract<Answer, { kind: 'list' }>;
+
+interface Step {
+  readonly key: string;
+  readonly leftMs: () => number | null;
+}
 
 interface Deletion {
   readonly prefix: string;
@@ -40,6 +47,7 @@ export async function deletePrefix(
   };
 }
 
+/** With `regions`, a second pass removes the writes that a read of those regions brings in, and no local write made since (I19). */
 async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deletion): Promise<number> {
   const { prefix, timeoutMs, waitsForRegions } = deletion;
   const leftMs = countdown(timeoutMs);
@@ -50,19 +58,25 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deleti
   let deleted = 0;
   // Each call that is open looks whether the asker is still there.
   reply.raw.setMaxListeners(2 * stepKeys);
-  try {
-    for (let after = (await steps.lookup()) === null ? '' : null; after !== null;) {
+  const local = <T>(calls: () => Promise<T>): Promise<T> => asking.withoutRegions(reply, calls);
+  const pass = async (remove: typeof deleteOne): Promise<void> => {
+    for (let after: string | null = ''; after !== null;) {
       const operation = { kind: 'list', prefix, after, limit: stepKeys, keysOnly: true, consistent: true } as const;
-      const answer = await asking.list(reply, operation, leftMs());
-      const page = expectAnswer(answer, 'list');
+      const page: ListAnswer = expectAnswer(await asking.list(reply, operation, leftMs()), 'list');
       requireInTime(page);
-      const existed = await Promise.allSettled(
-        page.entries.map(({ key }) => deleteOne(asking, reply, { key, timeoutMs: leftMs() })),
+      const existed = await local(() =>
+        Promise.allSettled(page.entries.map(({ key }) => remove(asking, reply, { key, leftMs }))),
       );
       deleted += existed.filter((one) => one.status === 'fulfilled' && one.value).length;
       const failed = existed.find((one) => one.status === 'rejected');
       if (failed !== undefined) throw failed.reason;
       after = page.next;
+    }
+  };
+  try {
+    if ((await local(() => steps.lookup())) === null) {
+      await local(() => pass(deleteOne));
+      if (waitsForRegions) await pass(deleteRemoteWrites);
     }
     await steps.complete();
     // An earlier request may have deleted keys, and timed out before other regions confirmed that.
@@ -80,19 +94,31 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deleti
 }
 
 /** Whether there was such a key: looked up and deleted in one step, or two callers would both count it. */
-async function deleteOne(
-  asking: Asking,
-  reply: FastifyReply,
-  { key, timeoutMs }: { readonly key: string; readonly timeoutMs: number | null },
-): Promise<boolean> {
+async function deleteOne(asking: Asking, reply: FastifyReply, { key, leftMs }: Step): Promise<boolean> {
   const operation: WriteOperation = {
     kind: 'txn',
     compares: [{ kind: 'version', key, relation: '=', version: null }],
     then: [],
     otherwise: [{ kind: 'delete', key }],
   };
-  const answer = await asking.write(reply, operation, { key, timeoutMs, idempotency: asking.idempotency(reply, key) });
+  const answer = await asking.write(reply, operation, {
+    key,
+    timeoutMs: leftMs(),
+    idempotency: asking.idempotency(reply, key),
+  });
   const { succeeded, ...done } = expectAnswer(answer, 'txn');
   requireInTime(done);
   return !succeeded;
+}
+
+/** Returns false if a local write keeps the key. */
+async function deleteRemoteWrites(asking: Asking, reply: FastifyReply, { key, leftMs }: Step): Promise<boolean> {
+  const removal: WriteOperation = { kind: 'delete', key, consistent: true, remoteOnly: true };
+  const idempotency = asking.idempotency(reply, `\0remote/${key}`);
+  requireInTime(expectAnswer(await asking.write(reply, removal, { key, timeoutMs: leftMs(), idempotency }), 'key'));
+  const compares = [{ kind: 'version', key, relation: '=', version: null }] as const;
+  const check: WriteOperation = { kind: 'txn', compares, then: [], otherwise: [] };
+  const { succeeded, ...done } = expectAnswer(await asking.write(reply, check, { key, timeoutMs: leftMs() }), 'txn');
+  requireInTime(done);
+  return succeeded;
 }
