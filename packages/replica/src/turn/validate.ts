@@ -25,7 +25,21 @@ export { beyond, refusalOfLease, type Refusal };
 
 /** Why `operation` cannot be served as it is; null: it can. */
 export function refusalOf(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
-  return ('message' in operation ? refusalOfMessage(operation.message) : null) ?? refusalOfFields(operation, limits);
+  return (
+    ('message' in operation ? refusalOfMessage(operation.message) : null) ??
+    refusalOfQuorumless(operation) ??
+    refusalOfFields(operation, limits)
+  );
+}
+
+function refusalOfQuorumless(operation: Operation | ControlOperation): Refusal | null {
+  if (operation.kind === 'set' && !operation.consistent && operation.lease !== undefined)
+    return badRequest('a lease requires a consistent write');
+  if (operation.kind === 'delete' && !operation.consistent && operation.remoteOnly === true)
+    return badRequest('remoteOnly requires a consistent delete');
+  if (operation.kind === 'update' && !operation.consistent && needsQuorum(operation.change.type))
+    return badRequest(`a ${operation.change.type} requires a consistent write`);
+  return null;
 }
 
 function refusalOfFields(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
@@ -34,16 +48,10 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
     case 'purge':
     case 'read':
     case 'delete':
-      if (operation.kind === 'delete' && operation.remoteOnly === true && !operation.consistent)
-        return { code: 'BAD_REQUEST', detail: 'remoteOnly requires a consistent delete' };
       return refusalOfKey(operation.key, limits);
     case 'update':
-      if (!operation.consistent && needsQuorum(operation.change.type))
-        return { code: 'BAD_REQUEST', detail: `a ${operation.change.type} requires a consistent write` };
       return refusalOfKey(operation.key, limits) ?? refusalOfChange(operation.change, limits);
     case 'set':
-      if (operation.lease !== undefined && !operation.consistent)
-        return { code: 'BAD_REQUEST', detail: 'a lease requires a consistent write' };
       return (
         refusalOfKey(operation.key, limits) ??
         refusalOfValue(operation.value, limits) ??
