@@ -75,7 +75,7 @@ export default defineConfig({
         maxWorkers: Math.ceil(1.5 * availableParallelism()),
         sequence: { groupOrder: 1 },
       }),
-      project('release', { include: all('.release'), testTimeout: 300_000, sequence: { groupOrder: 2 } }),
+      project('release', { include: all('.release'), testTimeout: 600_000, sequence: { groupOrder: 2 } }),
       project('soak', {
         include: [...all('.soak'), ...all('.timed.system')],
         env: { SKERRY_ASSERT_TIMES: '1' },

@@ -5,7 +5,8 @@ import type { Cluster } from './cluster.ts';
 import type { Region } from './region.ts';
 import { pause, until } from './until.ts';
 
-const restMs = 100;
+/** With less rest, the callers saturate two cores, and every restart takes much longer. */
+const restMs = 250;
 /** Long enough for a lease to survive the election that follows a leader's restart on a busy machine. */
 const ttlMs = 15_000;
 

@@ -11,6 +11,8 @@ import { runCli } from './folders.ts';
 import { cleanedUp, startRegion } from './regions.ts';
 
 const eventually = { timeout: 30_000 };
+/** Twelve restarts under load take three minutes on two cores, and twice that on a slow machine. */
+const nineNodes = { timeout: 900_000 };
 const noBuild = whyNoBuilds('0.3') !== null;
 
 for (const link of ['direct', 'nats'] as const) {
@@ -18,9 +20,13 @@ for (const link of ['direct', 'nats'] as const) {
   describe.skipIf(noBuild || (link === 'nats' && !hasNatsServer))(
     `over ${link} links (skipped without the git history or the link's server)`,
     () => {
-      test('three regions of 0.3 are upgraded and finalized under load, and no call fails', async (context) => {
-        await runShort(context, finalizedUpgrade, { trials: 1, link });
-      });
+      test(
+        'three regions of 0.3 are upgraded and finalized under load, and no call fails',
+        nineNodes,
+        async (context) => {
+          await runShort(context, finalizedUpgrade, { trials: 1, link });
+        },
+      );
 
       test('new regions write the old forms beside a region of 0.3, which relays messages and purges', async () => {
         const bin = await binOf('0.3');
