@@ -36,7 +36,7 @@ export function addPageRoutes(app: FastifyInstance, options: PageOptions): void 
   const { metrics, requests, files = new PageFiles() } = options;
   const history = new History(metrics.sources, new Percentiles(() => requests.latencies.entries()));
   app.addHook('onListen', async () => history.start());
-  app.addHook('onClose', async () => history.stop());
+  app.addHook('preClose', async () => history.stop());
   app.get('/admin/history', async ({ url }) => {
     const { after = '0' } = readParameters(url, ['after']);
     if (!/^\d{1,15}$/.test(after))
@@ -71,7 +71,8 @@ export function addEventRoutes(
   app.addHook('onListen', async () => {
     timer = setInterval(() => log.observe(observe(), performance.now()), observeEveryMs).unref();
   });
-  app.addHook('onClose', async () => clearInterval(timer));
+  // `onClose` waits for open requests, and the storage that an observation reads closes meanwhile.
+  app.addHook('preClose', async () => clearInterval(timer));
   app.get('/admin/events', async ({ url }) => {
     const { after = '0' } = readParameters(url, ['after']);
     if (!/^\d{1,15}$/.test(after)) throw new HttpError('BAD_REQUEST', 'after: must be the id of an event');
