@@ -103,12 +103,12 @@ async function withCompatPrograms(files) {
 }
 
 /**
- * Builds the releases first, so that concurrent test files do not each build them.
+ * Builds the releases first, and runs one file at a time: each fills two cores, and their calls must not time out.
  * @param {readonly string[]} files
  */
 async function withReleaseBuilds(files) {
   const code = await run(process.execPath, [await compileTestProgram('faults', 'build-releases')]);
-  return code === 0 ? runFiles(files) : oneFailure;
+  return code === 0 ? runFiles(['--no-file-parallelism', ...files]) : oneFailure;
 }
 
 async function onNewestNode() {
