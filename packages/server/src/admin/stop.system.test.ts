@@ -19,6 +19,7 @@ test('a stopping node reads no state once its storage is closed, while an admin 
   const stopped = server.stop();
   await vi.waitFor(() => expect(close).toHaveBeenCalled(), 10_000);
   reads.mockClear();
+  // No event shows that a timer has stopped, so this waits for longer than its period.
   await delay(1.5 * observeEveryMs);
   socket.destroy();
   await stopped;
