@@ -18,6 +18,7 @@ export * from './intervals.ts';
 export * from './changes.ts';
 export * from './program.ts';
 export * from './range.ts';
+export * from './shared-lists.ts';
 export * from './lock-regions.ts';
 export * from './rollback.ts';
 export { bytesIn, contentBytes } from './contents.ts';

@@ -20,10 +20,19 @@ export interface Reply {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string | number>>;
   readonly json?: Json;
+  /** In place of `json`, for a list that other requests may share. */
+  readonly list?: ListJson;
   /** The body if there is no JSON. Its content type is among the headers. */
   readonly body?: Uint8Array | string;
   /** About how much memory the reply holds until the client has read it. It is absent for a small reply. */
   readonly heldBytes?: number;
+}
+
+export interface ListJson {
+  readonly entries: readonly unknown[];
+  /** Tells the result of `toJson` from others of the same entries. */
+  readonly form: string;
+  toJson(): Json;
 }
 
 export type Endpoint = (request: ConsulRequest) => Promise<Reply>;

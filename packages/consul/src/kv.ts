@@ -51,9 +51,13 @@ export async function getKeys(request: ConsulRequest): Promise<Reply> {
   const heldBytes = entries.reduce((sum, entry) => sum + keyStateBytes(entry), 0);
   const [first] = entries;
   if (first === undefined) return isKeyList && key === '' ? { headers, json: [] } : { status: 404, headers };
-  if (isKeyList)
-    return { headers, heldBytes, json: keyNames(entries, key, query.get('separator') ?? query.get('seperator') ?? '') };
-  if (isList || !query.has('raw')) return { headers, heldBytes, json: entries.map(entryJson) };
+  if (isKeyList) {
+    const separator = query.get('separator') ?? query.get('seperator') ?? '';
+    const form = JSON.stringify([key, separator]);
+    return { headers, heldBytes, list: { entries, form, toJson: () => keyNames(entries, key, separator) } };
+  }
+  if (isList || !query.has('raw'))
+    return { headers, heldBytes, list: { entries, form: 'entries', toJson: () => entries.map(entryJson) } };
   const body = first.value ?? emptyBytes;
   return { headers: { ...headers, ...rawHeaders(body) }, heldBytes, body };
 }

@@ -23,6 +23,7 @@ import {
   type ServerMessage,
 } from './messages.ts';
 import { programWrites, type ControlOperation, type Operation } from '@skerry/api';
+import { hasSharedList, writeShared } from './shared-messages.ts';
 import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wire.ts';
 
 /**
@@ -30,10 +31,11 @@ import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wi
  * is an array: its tag, then its fields by position. See packages/protocol/README.md. `bytes`: about how many it will take, where that is known.
  */
 export function encodeFrame(messages: readonly (ClientMessage | ServerMessage)[], bytes = 0): Uint8Array {
-  if (!messages.some(isHot)) return packWire(messages.map(writeMessage), bytes);
+  if (!messages.some(isHot) && !messages.some(hasSharedList)) return packWire(messages.map(writeMessage), bytes);
   const writer = writeArrayHead(new ByteWriter(bytes), messages.length);
   for (const message of messages) {
     if (isHot(message)) writeHot(writer, message);
+    else if (hasSharedList(message)) writeShared(writer, message);
     else writeWire(writer, writeMessage(message));
   }
   return writer.finish();

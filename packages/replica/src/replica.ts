@@ -32,6 +32,7 @@ import { Transactions } from './transactions/transactions.ts';
 import { randomWriter } from './turn/restored.ts';
 import { Turn } from './turn/turn.ts';
 import { partitionMetrics } from './admin/metrics.ts';
+import { ReadCache } from './reads/read-cache.ts';
 import { Watches } from './reads/watches.ts';
 import { SaveSchedule } from './store/save-schedule.ts';
 import { isVoterFrame } from './regions/link-message.ts';
@@ -56,6 +57,7 @@ export class Replica {
   readonly #partitions: Partition[] = [];
   readonly #host: PartitionHost;
   readonly #quorumless: Quorumless;
+  readonly #readCache: ReadCache;
   readonly #watches: Watches;
   readonly #keyReads: KeyReads;
   readonly #lists: Lists;
@@ -121,11 +123,12 @@ export class Replica {
       leaderOf: (partition) => this.#places.leaderOf(partition),
       look: (key, asking) => this.#router.look(key, asking),
     });
-    this.#watches = new Watches(this.#turn, this.#partitions);
+    this.#readCache = new ReadCache(this.#turn, this.#partitions);
+    this.#watches = new Watches(this.#turn, this.#partitions, this.#readCache);
     const peerRequests = new PeerRequests(this.#turn);
     this.#keyReads = new KeyReads(this.#turn, { ...placed, peerRequests, onRepaired: () => this.#regions.applied() });
-    this.#lists = new Lists(this.#turn, this.#partitions);
-    this.#historyReads = new HistoryReads(this.#turn, this.#partitions);
+    this.#lists = new Lists(this.#turn, this.#partitions, this.#readCache);
+    this.#historyReads = new HistoryReads(this.#turn, this.#partitions, this.#readCache);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
     this.#growth = new Growth(this.#turn, { ...placed, admin: this.#admin });
     this.#voters = new VotingRegions(this.#turn, placed);
@@ -474,6 +477,7 @@ export class Replica {
     this.#upgrade.tick();
     this.#voters.tick();
     this.#watches.tick();
+    this.#readCache.tick();
     this.#router.subRequests.tick();
   }
 
@@ -530,11 +534,8 @@ export class Replica {
    * it leaves the replica {@link isBehind}. `hasTime` is asked between pieces of work that can wait; of each kind one is done.
    */
   flush(now: Now, hasTime: () => boolean = () => true): Effects | null {
-    this.#turn.now = now;
-    this.#turn.hasTime = hasTime;
+    this.#turn.beginFlush(now, hasTime);
     const { store, schedule } = this.#turn;
-    this.#turn.hasApplied = false;
-    this.#turn.hasSentState = false;
     this.#voters.begin();
     this.#router.flush();
     if (this.#quorumless.flush() && this.#turn.slices.isSplit) this.#regions.applied();
@@ -608,6 +609,7 @@ export class Replica {
     return {
       ...ofPartitions,
       ...this.#router.metrics(),
+      ...this.#readCache.metrics(),
       ...this.#voters.metrics(),
       // Those for holders elsewhere, too.
       pending_writes: this.#partitions.reduce((sum, { pending }) => sum + pending.count, 0),

@@ -1,3 +1,4 @@
+import { shareList } from '@skerry/api';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
@@ -59,8 +60,8 @@ describe.each(routes.map(({ method }) => [method.path, method] as const))('the c
   test('writes responses that protobufjs reads, and the same in JSON', () => {
     const property = fc.property(messages(definitions.lookupType(method.response)), (plain) => {
       const response = requestOfJson(method.response, JSON.stringify(plain));
-      expect(decodePlain(method.response, grpcFrame(method, response).subarray(5))).toEqual(plain);
-      expect(requestOfJson(method.response, jsonOfResponse(method.response, response).toString())).toEqual(response);
+      expect(decodePlain(method.response, Buffer.concat(grpcFrame(method, response)).subarray(5))).toEqual(plain);
+      expect(requestOfJson(method.response, jsonOfResponse(method.response, response).join(''))).toEqual(response);
     });
     fc.assert(property, { numRuns: 25 });
   });
@@ -145,4 +146,23 @@ test('both readers return the same requests however the bytes are split', () => 
       }
     }),
   );
+});
+
+test('a shared list is encoded once, and responses with it decode as others do', () => {
+  const kvs = [{ key: 'a', value: Buffer.from('1'), modRevision: 3 }];
+  const responseAt = (revision: number, list = kvs) => ({ header: { revision }, kvs: list, more: true, count: 2 });
+  shareList(kvs);
+  const [first, second, plain] = [responseAt(4), responseAt(5), responseAt(5, [...kvs])].map((response) => ({
+    grpc: grpcFrame(methods.Range, response),
+    json: jsonOfResponse('RangeResponse', response),
+  }));
+  expect(second?.grpc[1]).toBe(first?.grpc[1] ?? null);
+  expect(second?.json[1]).toBe(first?.json[1] ?? null);
+  const decoded = (pieces: Buffer[] = []) => {
+    const frame = Buffer.concat(pieces);
+    expect(frame.readUInt32BE(1)).toBe(frame.length - 5);
+    return decodePlain('RangeResponse', frame.subarray(5));
+  };
+  expect(decoded(second?.grpc)).toEqual(decoded(plain?.grpc));
+  expect(second?.json.join('')).toBe(plain?.json.join(''));
 });

@@ -1,3 +1,4 @@
+import { formOf, isSharedList } from '@skerry/api';
 import { refusal } from '../errors.ts';
 import { schemas } from '../generated/rpc.ts';
 import type { FieldSchema } from './schema.ts';
@@ -106,42 +107,74 @@ function invalid(name: string, problem: string): Error {
 /** Text beyond this length moves into a buffer, so that a long response is never on the heap as a whole. */
 const pieceLength = 64 * 1_024;
 
-/** The JSON form of a response of the message type `type`: integers are strings, and default values are omitted. */
+/** The JSON form of a response of the message type `type`, in pieces: integers are strings, and default values are omitted. */
 export function jsonOfResponse(
   type: string,
   response: unknown,
   { open = '', close = '' }: { readonly open?: string; readonly close?: string } = {},
-): Buffer {
-  const pieces: Buffer[] = [];
-  let text = open;
-  const writeValue = (field: FieldSchema, value: unknown): void => {
-    if (field.kind === 'message') writeMessage(field.message, value as Fields);
-    else text += JSON.stringify(scalarJson(field, value));
-    if (text.length < pieceLength) return;
-    pieces.push(Buffer.from(text));
-    text = '';
-  };
-  const writeMessage = (name: string, message: Fields): void => {
+): Buffer[] {
+  return new JsonWriter(open).message(type, response as Fields).finish(close);
+}
+
+class JsonWriter {
+  readonly #pieces: Buffer[] = [];
+  #text: string;
+
+  constructor(open = '') {
+    this.#text = open;
+  }
+
+  message(type: string, message: Fields): this {
     let separator = '';
-    text += '{';
-    for (const field of fieldsOf(name)) {
+    this.#text += '{';
+    for (const field of fieldsOf(type)) {
       const value = message[field.name];
       if (!value || (value as { readonly length?: number }).length === 0) continue;
-      text += `${separator}"${field.protoName}":`;
+      this.#text += `${separator}"${field.protoName}":`;
       separator = ',';
-      if (Array.isArray(value)) {
-        for (const [at, each] of value.entries()) {
-          text += at === 0 ? '[' : ',';
-          writeValue(field, each);
-        }
-        text += ']';
-      } else writeValue(field, value);
+      if (!Array.isArray(value)) this.#value(field, value);
+      else if (isSharedList(value)) this.#sharedList(field, value);
+      else this.#list(field, value);
     }
-    text += '}';
-  };
-  writeMessage(type, response as Fields);
-  const last = Buffer.from(text + close);
-  return pieces.length === 0 ? last : Buffer.concat([...pieces, last]);
+    this.#text += '}';
+    return this;
+  }
+
+  finish(close = ''): Buffer[] {
+    this.#text += close;
+    this.#endPiece();
+    return this.#pieces;
+  }
+
+  #list(field: FieldSchema, items: readonly unknown[]): this {
+    for (const [at, each] of items.entries()) {
+      this.#text += at === 0 ? '[' : ',';
+      this.#value(field, each);
+    }
+    this.#text += ']';
+    return this;
+  }
+
+  #sharedList(field: FieldSchema, items: readonly unknown[]): void {
+    const pieces = formOf(items, 'gateway', (count) => {
+      const made = new JsonWriter().#list(field, items).finish();
+      for (const { length } of made) count(length);
+      return made;
+    });
+    this.#endPiece();
+    this.#pieces.push(...pieces);
+  }
+
+  #value(field: FieldSchema, value: unknown): void {
+    if (field.kind === 'message') this.message(field.message, value as Fields);
+    else this.#text += JSON.stringify(scalarJson(field, value));
+    if (this.#text.length >= pieceLength) this.#endPiece();
+  }
+
+  #endPiece(): void {
+    this.#pieces.push(Buffer.from(this.#text));
+    this.#text = '';
+  }
 }
 
 function scalarJson({ kind, values }: FieldSchema, value: unknown): unknown {

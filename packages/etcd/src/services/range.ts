@@ -1,4 +1,11 @@
-import { rangeOperation, sortTargets, type IntervalRead, type IntervalResult, type KeyState } from '@skerry/api';
+import {
+  mapList,
+  rangeOperation,
+  sortTargets,
+  type IntervalRead,
+  type IntervalResult,
+  type KeyState,
+} from '@skerry/api';
 import { knownError } from '../errors.ts';
 import type { RangeRequest, RangeResponse, ResponseHeader } from '../generated/rpc.ts';
 import { clamp, intervalOf, keyValueOf, noKeys } from './keys.ts';
@@ -52,7 +59,7 @@ export function readOf(request: RangeRequest): IntervalRead {
 
 export function rangeResponse(request: RangeRequest, result: IntervalResult, header: ResponseHeader): RangeResponse {
   const { entries, count, more } = sortsOnlyPage(request) ? sortPage(request, result) : result;
-  return { header, kvs: entries.map(keyValueOf), more, count };
+  return { header, kvs: mapList(entries, 'etcd', keyValueOf), more, count };
 }
 
 /** Given a sort target and a limit, but no order and no filter, etcd sorts only the first `limit + 1` keys. */

@@ -1,5 +1,7 @@
 import {
+  filterList,
   keyStateBytes,
+  mapList,
   type Answer,
   type ChangeEvent,
   type ChangesAnswer,
@@ -196,12 +198,14 @@ export class WatchStream implements StreamHandler<WatchRequest> {
   }
 
   #sendEvents(watch: Watch, page: ChangesAnswer): void {
-    const changes = page.events.filter(({ deleted }) => (deleted === true ? watch.wantsDeletes : watch.wantsPuts));
+    const changes = filterList(page.events, ({ deleted }) => (deleted === true ? watch.wantsDeletes : watch.wantsPuts));
     if (changes.length > 0) {
       const header = this.#call.member.header(page.revision, page.term);
       const parts = watch.wantsFragments ? fragmentsOf(changes) : [changes];
-      for (const part of parts)
-        this.#call.send({ header, watchId: watch.id, fragment: part !== parts.at(-1), events: part.map(eventOf) });
+      for (const part of parts) {
+        const events = mapList(part, 'etcd', eventOf);
+        this.#call.send({ header, watchId: watch.id, fragment: part !== parts.at(-1), events });
+      }
       this.#eventRevision = Math.max(this.#eventRevision, page.revision);
     }
     if (this.#call.isCongested) this.#paused.add(watch);
@@ -267,7 +271,7 @@ function eventOf(change: ChangeEvent): Event {
   };
 }
 
-function fragmentsOf(changes: readonly ChangeEvent[]): ChangeEvent[][] {
+function fragmentsOf(changes: readonly ChangeEvent[]): (readonly ChangeEvent[])[] {
   const fragments: ChangeEvent[][] = [];
   let bytes = Infinity;
   for (const change of changes) {
@@ -279,5 +283,5 @@ function fragmentsOf(changes: readonly ChangeEvent[]): ChangeEvent[][] {
     fragments.at(-1)?.push(change);
     bytes += size;
   }
-  return fragments;
+  return fragments.length === 1 ? [changes] : fragments;
 }

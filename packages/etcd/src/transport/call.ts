@@ -20,6 +20,9 @@ const unreadFactorMax = 8;
 /** A unary response up to this size is always sent, so that a write reports its outcome. */
 const smallResponseBytes = 4_096;
 
+/** A smaller response is joined into one piece, which is sent in one frame. A larger one keeps its shared pieces, which saves memory. */
+const joinedBytesMax = 16 * 1_024;
+
 let lastId = 0;
 
 /** Splits the bytes of a call into requests. */
@@ -89,10 +92,10 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     this.#requiresLeader = options.requiresLeader;
   }
 
-  protected abstract encode(response: unknown): Buffer;
+  protected abstract encode(response: unknown): readonly Buffer[];
   /** Sends the response of a unary call. */
-  protected abstract writeOnly(bytes: Buffer): void;
-  /** Sends a response of a stream, and calls `onWritten` when it has gone to the socket. */
+  protected abstract writeOnly(pieces: readonly Buffer[], byteCount: number): void;
+  /** Sends a piece of a stream's response, and calls `onWritten` when it has gone to the socket. */
   protected abstract write(bytes: Buffer, onWritten: () => void): void;
   protected abstract writeEnd(error: EtcdError | null): void;
   protected abstract setPaused(isPaused: boolean): void;
@@ -197,18 +200,20 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
 
   respond(response: unknown): void {
     if (this.#phase !== 'open') return;
-    const bytes = this.encode(response);
-    if (bytes.length > smallResponseBytes && this.#failIfFarBehind()) return;
-    this.#countUnread(bytes.length);
+    const pieces = this.encode(response);
+    const byteCount = lengthOf(pieces);
+    if (byteCount > smallResponseBytes && this.#failIfFarBehind()) return;
+    this.#countUnread(byteCount);
     this.#release();
-    this.writeOnly(bytes);
+    this.writeOnly(joinedIfSmall(pieces), byteCount);
   }
 
   send(response: unknown): void {
     if (this.#phase !== 'open' || this.#failIfFarBehind()) return;
-    const bytes = this.encode(response);
-    this.#countUnread(bytes.length);
-    this.write(bytes, () => this.#onWritten(bytes.length));
+    for (const bytes of joinedIfSmall(this.encode(response))) {
+      this.#countUnread(bytes.length);
+      this.write(bytes, () => this.#onWritten(bytes.length));
+    }
   }
 
   end(error: EtcdError | null): void {
@@ -304,4 +309,12 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     this.#endListener?.();
     this.#endLargeRequest();
   }
+}
+
+function lengthOf(pieces: readonly Buffer[]): number {
+  return pieces.reduce((sum, { length }) => sum + length, 0);
+}
+
+function joinedIfSmall(pieces: readonly Buffer[]): readonly Buffer[] {
+  return pieces.length > 1 && lengthOf(pieces) <= joinedBytesMax ? [Buffer.concat(pieces)] : pieces;
 }

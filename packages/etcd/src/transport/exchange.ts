@@ -12,7 +12,7 @@ export interface Exchange extends OriginRequest {
   listen(listener: Http2StreamListener): void;
   setPaused(isPaused: boolean): void;
   writeHead(status: number, headers: ResponseHeaders): void;
-  write(bytes: Buffer, onWritten: () => void): void;
+  write(bytes: Buffer, onWritten?: () => void): void;
   end(bytes: Buffer): void;
   abort(): void;
 }

@@ -94,14 +94,15 @@ class JsonCall extends Call {
     exchange.listen(this);
   }
 
-  protected encode(response: unknown): Buffer {
+  protected encode(response: unknown): readonly Buffer[] {
     const envelope = this.route.kind === 'unary' ? {} : { open: '{"result":', close: '}\n' };
     return jsonOfResponse(this.route.method.response, response, envelope);
   }
 
-  protected writeOnly(bytes: Buffer): void {
-    writeHead(this.#exchange, 200, { 'content-length': bytes.length });
-    this.#exchange.end(bytes);
+  protected writeOnly(pieces: readonly Buffer[], byteCount: number): void {
+    writeHead(this.#exchange, 200, { 'content-length': byteCount });
+    for (const bytes of pieces.slice(0, -1)) this.#exchange.write(bytes);
+    this.#exchange.end(pieces.at(-1) ?? Buffer.alloc(0));
   }
 
   protected write(bytes: Buffer, onWritten: () => void): void {
@@ -114,7 +115,7 @@ class JsonCall extends Call {
     const exchange = this.#exchange;
     const last = error && { error: jsonOfStreamError(error) };
     if (this.#isStreaming) exchange.end(Buffer.from(last === null ? '' : `${JSON.stringify(last)}\n`));
-    else if (error === null) this.writeOnly(Buffer.alloc(0));
+    else if (error === null) this.writeOnly([], 0);
     else fail(exchange, error, this.route.kind === 'stream' ? (last as object) : jsonOfError(error));
   }
 

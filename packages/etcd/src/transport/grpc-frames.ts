@@ -1,3 +1,4 @@
+import { encodingOf, isSharedList } from '@skerry/api';
 import type { Method } from '../codec/schema.ts';
 import { MessageReader, newWriter } from '../codec/wire.ts';
 import { EtcdError, refusal } from '../errors.ts';
@@ -47,9 +48,22 @@ export class GrpcRequestReader<Request> implements RequestReader {
   }
 }
 
-/** A response with its prefix. */
-export function grpcFrame<Response>(method: Pick<Method<never, Response>, 'encode'>, response: Response): Buffer {
-  const frame = method.encode(newWriter().bool(false).fixed32(0), response).finish(true) as Buffer;
-  frame.writeUInt32BE(frame.length - prefixBytes, 1);
-  return frame;
+/** The lists that a response can share with those of other calls. */
+interface Lists {
+  readonly kvs?: readonly unknown[] | undefined;
+  readonly events?: readonly unknown[] | undefined;
+}
+
+/** A response with its prefix, in pieces. A shared list is encoded once, and comes last: the fields of a message can have any order. */
+export function grpcFrame<Response>({ encode }: Pick<Method<never, Response>, 'encode'>, response: Response): Buffer[] {
+  const name = (response as Lists).kvs === undefined ? 'events' : 'kvs';
+  const items = (response as Lists)[name];
+  const isShared = items !== undefined && isSharedList(items);
+  const own = isShared ? { ...response, [name]: undefined } : response;
+  const frame = encode(newWriter().bool(false).fixed32(0), own).finish(true) as Buffer;
+  const list = isShared
+    ? encodingOf(items, 'grpc', () => encode(newWriter(), { [name]: items } as Response).finish() as Buffer)
+    : null;
+  frame.writeUInt32BE(frame.length + (list?.length ?? 0) - prefixBytes, 1);
+  return list === null ? [frame] : [frame, list];
 }

@@ -50,13 +50,13 @@ class GrpcCall extends Call {
     stream.listener = this;
   }
 
-  protected encode(response: unknown): Buffer {
+  protected encode(response: unknown): readonly Buffer[] {
     return grpcFrame(this.route.method, response);
   }
 
-  protected writeOnly(bytes: Buffer): void {
+  protected writeOnly(pieces: readonly Buffer[]): void {
     this.#stream.respond(responseHeaders);
-    this.#stream.write(bytes);
+    for (const bytes of pieces) this.#stream.write(bytes);
     this.#stream.end(successTrailers);
   }
 

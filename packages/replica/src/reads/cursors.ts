@@ -27,6 +27,31 @@ export function withEpoch(cursor: string, turn: Turn): string {
   return value === 0 ? cursor : `${cursor}@${value.toString(36)}`;
 }
 
+/** Formats the cursors of a node's watches. Thousands of them get the same one in a row. */
+export class CursorTexts {
+  readonly #turn: Turn;
+  #positions: Readonly<CursorPositions> = [];
+  #epoch = 0;
+  #plain = '';
+  #withEpoch = '';
+
+  constructor(turn: Turn) {
+    this.#turn = turn;
+  }
+
+  of(positions: Readonly<CursorPositions>, { hasEpoch }: { readonly hasEpoch: boolean }): string {
+    const { options, slices, epoch } = this.#turn;
+    const isSame = this.#epoch === epoch.value && positions.length === this.#positions.length;
+    if (!isSame || !this.#positions.every((position, id) => position === positions[id])) {
+      this.#positions = [...positions];
+      this.#epoch = epoch.value;
+      this.#plain = formatCursor(options.region, positions, slices);
+      this.#withEpoch = withEpoch(this.#plain, this.#turn);
+    }
+    return hasEpoch ? this.#withEpoch : this.#plain;
+  }
+}
+
 /** The cursor's indices may name entries of an earlier life of the region. */
 export function isFromOtherEpoch(cursor: string | null, { epoch }: Turn): boolean {
   return (

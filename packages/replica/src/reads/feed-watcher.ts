@@ -1,15 +1,16 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ControlOperation, WatchEvent } from '@skerry/api';
 import type { Partition } from '../partition.ts';
+import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
-import { formatCursor, withEpoch, type CursorPositions } from './cursors.ts';
+import type { CursorPositions, CursorTexts } from './cursors.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
 import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-events.ts';
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
-import { Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
+import { sharedEvents, Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
@@ -20,6 +21,7 @@ export const stateBroken: Answer = errorAnswer(
 );
 
 export interface FeedHost extends WatchHost {
+  readonly cursors: CursorTexts;
   readonly overwritten: OverwrittenValues;
   /** The watchers that have a state. They keep this set themselves. */
   readonly sendingState: Set<FeedWatcher>;
@@ -73,10 +75,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
 
   /** Empty within a state, which cannot be resumed. */
   get cursor(): string {
-    const { turn } = this.#host;
-    if (this.state !== null) return '';
-    const cursor = formatCursor(turn.options.region, this.#positions, turn.slices);
-    return this.scope === null ? withEpoch(cursor, turn) : cursor;
+    return this.state === null ? this.#host.cursors.of(this.#positions, { hasEpoch: this.scope === null }) : '';
   }
 
   isSource(partition: Partition): boolean {
@@ -166,30 +165,27 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
 
   #page(events: readonly WatchEvent[], reset?: 'more' | 'last'): WatchPage {
     if (reset === undefined && !this.isReplaying) this.passApplied();
-    return {
-      kind: 'watch',
-      events,
-      cursor: this.cursor,
-      ...(reset === undefined ? {} : { reset }),
-      ...(this.isReplaying && reset === undefined ? { more: true as const } : {}),
-    };
+    const { cursor } = this;
+    if (reset !== undefined) return { kind: 'watch', events, cursor, reset };
+    return this.isReplaying ? { kind: 'watch', events, cursor, more: true } : { kind: 'watch', events, cursor };
   }
 
   #newsPage(room: PageRoom): WatchPage | null {
     const batch = new EventBatch();
-    for (const { events } of this.takeNews())
+    const news = this.takeNews();
+    for (const { events } of news)
       for (const event of events) {
         if (!isWithin(event.change.key, this)) continue;
         if (event.isPurged) return this.#statePage(this.beginReset(), room);
         batch.add(event);
       }
-    const page = this.#page(batch.events);
+    const page = this.#page(sharedEvents(batch.events, news));
     // An empty page would reveal that a hidden key has changed.
     return this.within !== undefined && page.events.length === 0 && !this.isReportDue ? null : page;
   }
 
   #statePage(state: WatchState, room: PageRoom): WatchPage | null {
-    const events = state.nextPage({ ...room });
+    const events = state.nextPage(room, this.#host.cache);
     if (events === null) {
       this.#host.end(this, stateBroken);
       return null;
@@ -210,7 +206,10 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       const position = this.#positions[partition.id] as number;
       const ranges = feedRanges(this.#host.partitions, partition, position + 1);
       if (ranges === null) return this.#statePage(this.beginReset(), whole);
-      for (const { index, changes } of readFeed(partition, ranges, this)) {
+      if (position >= partition.state.applied) continue;
+      const name = JSON.stringify(['feed', partition.id, this.key, this.prefix, this.within]);
+      const quiet = this.#host.cache.facts(name, quietSpansBytes, () => new QuietSpans());
+      for (const { index, changes } of readFeed(partition, ranges, { target: this, quiet })) {
         if (!hasRoom(room)) return this.#page(batch.events);
         for (const change of changes) {
           // A purge from before a split is known to the partition that had the key then.

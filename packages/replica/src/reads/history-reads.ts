@@ -1,14 +1,24 @@
 import { Fifo, type PartitionId } from '@skerry/base';
-import { intervalOf, type Answer, type RangeOperation } from '@skerry/api';
+import { intervalOf, shareList, type Answer, type RangeOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
+import { stateBytes } from '../state/history/selection.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
 import { answerQuery } from './history-queries.ts';
-import { readInterval, readKey, whenReadable, whenWithoutQuorum, type Held } from './interval-reads.ts';
+import {
+  answerOf,
+  readInterval,
+  readKey,
+  whenReadable,
+  whenWithoutQuorum,
+  type IntervalOutcome,
+} from './interval-reads.ts';
+import type { Held } from './interval-selection.ts';
 import { whenLinearized } from './lists.ts';
+import type { ReadCache } from './read-cache.ts';
 import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
 
 interface Call {
@@ -16,26 +26,40 @@ interface Call {
   readonly asking: Asking;
 }
 
-interface Job {
-  readonly steps: Steps<Answer>;
+interface Caller {
   readonly asking: Asking;
+  /** The read was not linearized. */
+  readonly isLocal: boolean;
+}
+
+type Read = (held: Held) => Steps<Answer | IntervalOutcome>;
+
+interface Job {
+  readonly steps: Steps<void>;
   readonly held: Held;
 }
 
 /** Once the unfinished reads hold this much, they run one after the other, so that many large ones cannot exhaust the memory. */
 const heldBytesMax = 32 * 1_024 * 1_024;
 
-/** Serves queries of the history. A query that exceeds the turn's time budget continues later, taking turns with the others. */
+/**
+ * Serves queries of the history. A query that exceeds the turn's time budget continues later, taking turns with the others. Identical
+ * queries have one job, which reads once for all callers that arrived before that read began.
+ */
 export class HistoryReads {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
+  readonly #cache: ReadCache;
   readonly #jobs: Fifo<Job> = new Fifo();
+  /** For each job, the callers that wait for its next read. */
+  readonly #waiting: Map<string, Caller[]> = new Map();
   readonly #startedMs: number;
   /** Of all jobs. */
   #heldBytes = 0;
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
+  constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
     this.#turn = turn;
+    this.#cache = cache;
     this.#partitions = partitions;
     this.#startedMs = turn.now.monoMs;
   }
@@ -52,7 +76,8 @@ export class HistoryReads {
       return asking.answer(
         errorAnswer('BAD_REQUEST', 'each partition counts its own revisions, so read a prefix at a time instead'),
       );
-    const begin = (): void => this.#jobs.push({ steps: this.#answer(operation, scope), asking, held: { bytes: 0 } });
+    const begin = (): void =>
+      this.#join(JSON.stringify([operation, scope]), { asking, isLocal: false }, () => this.#answer(operation, scope));
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
     if (operation.kind !== 'historyStatus' && !operation.consistent) return begin();
     const partitions = scope.map((id) => this.#partitions[id] as Partition);
@@ -63,19 +88,44 @@ export class HistoryReads {
   flush(): void {
     for (let job = this.#jobs.peek(); job !== undefined; job = this.#jobs.peek()) {
       this.#heldBytes -= job.held.bytes;
-      const step = job.asking.isOpen() ? job.steps.next() : null;
-      if (step === null || step.done === true) {
-        this.#jobs.shift();
-        if (step === null) continue;
-        job.asking.answer(step.value);
-      } else {
+      if (job.steps.next().done === true) this.#jobs.shift();
+      else {
         this.#heldBytes += job.held.bytes;
         if (this.#heldBytes <= heldBytesMax) {
           this.#jobs.shift();
           this.#jobs.push(job);
         }
       }
-      if (!this.#turn.hasTime()) return;
+      if (!this.#turn.mayRespond || !this.#turn.hasTime()) return;
+    }
+  }
+
+  #join(name: string, caller: Caller, read: Read): void {
+    if (this.#waiting.get(name)?.push(caller) !== undefined) return;
+    const waiting = [caller];
+    const held = { bytes: 0 };
+    this.#waiting.set(name, waiting);
+    this.#jobs.push({ steps: this.#serve(name, waiting, { read, held }), held });
+  }
+
+  *#serve(name: string, waiting: Caller[], { read, held }: { readonly read: Read; readonly held: Held }): Steps<void> {
+    while (waiting.length > 0) {
+      const callers = waiting.splice(0);
+      const outcome = yield* whileWanted(read(held), callers);
+      if (outcome !== null) yield* this.#respond(outcome, callers);
+      held.bytes = 0;
+    }
+    this.#waiting.delete(name);
+  }
+
+  *#respond(outcome: Answer | IntervalOutcome, callers: readonly Caller[]): Steps<void> {
+    const entries = !('kind' in outcome) || outcome.kind === 'range' ? outcome.entries : [];
+    const bytes = entries.reduce((sum, entry) => sum + stateBytes(entry), 0);
+    if (callers.length > 1) shareList(entries);
+    for (const [at, { asking, isLocal }] of callers.entries()) {
+      if (at > 0 && !this.#turn.mayRespond) yield;
+      asking.answer('kind' in outcome ? outcome : answerOf(this.#partitions[0] as Partition, outcome, isLocal));
+      this.#turn.countResponse(bytes);
     }
   }
 
@@ -95,9 +145,9 @@ export class HistoryReads {
       hasBegun = true;
       const answer = readKey(this.#partitions[0] as Partition, operation, isLocal);
       if (answer !== null) return asking.answer(answer);
-      const held = { bytes: 0 };
-      const steps = this.#restarting(0, (one) => readInterval(one, operation, { isLocal, held }));
-      this.#jobs.push({ steps, asking, held });
+      this.#join(JSON.stringify(operation), { asking, isLocal }, (held) =>
+        this.#restarting(0, (one) => readInterval(one, operation, { cache: this.#cache, held })),
+      );
     };
     if (!operation.consistent) return begin(true);
     const partition = this.#partitions[0] as Partition;
@@ -118,7 +168,7 @@ export class HistoryReads {
   }
 
   /** Starts again if a snapshot replaces the state, or trimming overtakes the read. */
-  *#restarting(id: number, read: (partition: Partition) => Steps<Answer>): Steps<Answer> {
+  *#restarting<Result>(id: number, read: (partition: Partition) => Steps<Result>): Steps<Result> {
     for (; ; yield) {
       const partition = this.#partitions[id] as Partition;
       const { state } = partition;
@@ -134,5 +184,15 @@ export class HistoryReads {
         if (!(error instanceof TrimmedMeanwhile)) throw error;
       }
     }
+  }
+}
+
+/** Returns null as soon as all callers have gone. */
+function* whileWanted<Result>(steps: Steps<Result>, callers: Caller[]): Steps<Result | null> {
+  for (; ; yield) {
+    while (callers.at(-1)?.asking.isOpen() === false) callers.pop();
+    if (callers.length === 0) return null;
+    const step = steps.next();
+    if (step.done === true) return step.value;
   }
 }

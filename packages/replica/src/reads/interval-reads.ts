@@ -1,9 +1,6 @@
 import {
   inInterval,
-  intersection,
-  intervalBytesMax,
   intervalOf,
-  prefixInterval,
   type Answer,
   type IntervalResult,
   type KeyInterval,
@@ -14,11 +11,14 @@ import {
   type RangeSummary,
 } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { currentState, scanInterval, unreadable } from '../state/history/interval-reader.ts';
+import { currentState, unreadable } from '../state/history/interval-reader.ts';
 import type { Steps } from '../state/history/reader.ts';
-import { Selector } from '../state/history/selection.ts';
+import { Selector, stateBytes } from '../state/history/selection.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
+import { IntervalCounts, intervalCountsBytes } from './interval-counts.ts';
+import { selectInterval, type Failure, type Held, type Selected } from './interval-selection.ts';
+import type { ReadCache } from './read-cache.ts';
 import { severalCounters } from './revisions.ts';
 
 /* A `range` with a selection, in a region with one partition. */
@@ -27,8 +27,6 @@ import { severalCounters } from './revisions.ts';
 export const noQuorumAfterMs = 1_000;
 /** After a pause of the process, the leader's messages are already waiting, so a node with a connection to it waits briefly. */
 const connectedWaitMs = 250;
-/** The heap that the objects of one collected entry take. */
-const entryHeapBytes = 256;
 
 interface Wait {
   readonly run: () => void;
@@ -69,82 +67,79 @@ export function readKey(partition: Partition, operation: RangeOperation, isLocal
   const selector = new Selector(select);
   if (found !== null) selector.add(found);
   const lastChange = operation.lastChange === true ? found?.modRevision : undefined;
-  return answerOf(partition, selector.result(), { revision, lastChange, isLocal });
+  const { entries, count, more } = selector.result();
+  return answerOf(partition, { entries: entries.map(toRangeEntry), count, more, revision, lastChange }, isLocal);
 }
 
-/** The size of the entries that an unfinished read has collected. */
-export interface Held {
-  bytes: number;
+/** What all callers of a read get. */
+export interface IntervalOutcome extends Pick<IntervalResult, 'count' | 'more'> {
+  readonly entries: readonly RangeEntry[];
+  /** The latest revision when the read began. */
+  readonly revision: number;
+  readonly lastChange: number | undefined;
+}
+
+type Found = Selected & Pick<IntervalOutcome, 'entries'>;
+
+interface Reading {
+  readonly cache: ReadCache;
+  readonly held: Held;
 }
 
 /** Reads in slices. The revision is fixed in the first one, so later writes do not show. */
 export function* readInterval(
   partition: Partition,
   operation: RangeOperation,
-  { isLocal, held }: { readonly isLocal: boolean; readonly held: Held },
-): Steps<Answer> {
+  reading: Reading,
+): Steps<IntervalOutcome | Answer> {
   const { state } = partition;
   const facts = state.header.history;
-  const { select = {}, within, revision = facts.revision } = operation;
   const latest = facts.revision;
+  const { revision = latest } = operation;
   if (!facts.isEnabled) return historyDisabled;
   if (state.header.split.modulus > 1) return severalCounters;
   const problem = unreadable(facts, revision);
   if (problem === 'compacted') return errorAnswer('HISTORY_TRIMMED', `revision ${revision} was compacted`);
   if (problem !== null)
     return errorAnswer('REVISION_UNKNOWN', `revision ${revision} does not exist yet; the latest one is ${latest}`);
-  const whole = intervalOf(operation);
-  const parts = within?.flatMap((prefix) => intersection(whole, prefixInterval(prefix)) ?? []) ?? [whole];
-  const selector = new Selector(select);
-  const { intervalKeysMax = Number.POSITIVE_INFINITY } = partition.turn.options;
-  let [highest, matchCount, removed] = [0, 0, 0];
-  const note = (changed: number): void => {
-    highest = Math.max(highest, changed);
-    matchCount++;
-  };
-  const scan = { revision, onDeletion: operation.lastChange === true ? note : undefined };
-  for (const part of parts) {
-    matchCount = 0;
-    for (const found of scanInterval(state, part, scan)) {
-      if (found === undefined) yield;
-      else {
-        note(found.modRevision);
-        selector.add(found);
-        held.bytes = selector.bytes + selector.size * entryHeapBytes;
-        if (selector.bytes > intervalBytesMax) return tooLarge;
-        if (selector.size > intervalKeysMax) return tooManyKeys(intervalKeysMax);
-      }
-    }
-    // Without any match, the index is the revision.
-    if (operation.lastChange === true && part.end !== undefined && (matchCount > 0 || parts.length > 1))
-      removed = Math.max(removed, yield* state.values.history.removals.latestIn(part, matchCount > 0));
-  }
-  const result = selector.result();
-  if (select.keysOnly !== true && result.entries.some(({ value }) => value === null))
-    return errorAnswer('HISTORY_TRIMMED', `a value of revision ${revision} was purged`);
-  const isExact = whole.end === undefined && result.count > 0;
+  const found = yield* findOrSelect(partition, operation, reading);
+  if ('kind' in found) return found;
+  const { entries, count, more, changed, removed } = found;
+  const isExact = intervalOf(operation).end === undefined && count > 0;
   const index =
-    highest === 0 ? revision : Math.min(revision, Math.max(highest, removed, isExact ? 0 : facts.lastRemoval));
-  const lastChange = operation.lastChange === true ? index : undefined;
-  return answerOf(partition, result, { revision: latest, lastChange, isLocal });
+    changed === 0 ? revision : Math.min(revision, Math.max(changed, removed, isExact ? 0 : facts.lastRemoval));
+  return { entries, count, more, revision: latest, lastChange: operation.lastChange === true ? index : undefined };
 }
 
-const tooLarge = errorAnswer(
-  'LIMIT_EXCEEDED',
-  `the response would exceed ${intervalBytesMax} bytes; read fewer keys at a time`,
-);
-
-function tooManyKeys(keysMax: number): Answer {
-  return errorAnswer(
-    'LIMIT_EXCEEDED',
-    `the response would have more than ${keysMax} keys, which is too many for this node's heap; read fewer keys at a time`,
-  );
-}
-
-function answerOf(
+function* findOrSelect(
   partition: Partition,
-  { entries, count, more }: IntervalResult,
-  { revision, lastChange, isLocal }: { revision: number; lastChange: number | undefined; isLocal: boolean },
+  operation: RangeOperation,
+  { cache, held }: Reading,
+): Steps<Found | Failure> {
+  const { facts, purges } = partition.state.values.history;
+  const { select = {}, within, lastChange, revision = facts.revision } = operation;
+  const { key, end } = intervalOf(operation);
+  // Only a purge changes the past.
+  const past = revision === facts.revision ? null : [revision, purges.addedCount];
+  const name = JSON.stringify(['range', facts.generation, key, end, select, within, lastChange, past]);
+  const known = cache.find<Found>(name);
+  if (known !== undefined) return known;
+  const reservation = cache.reserve<Found>(name, past !== null ? null : end === undefined ? { key } : { key, end });
+  const counts = cache.facts(`counts ${facts.generation}`, intervalCountsBytes, () => new IntervalCounts());
+  const selected = yield* selectInterval(operation, { partition, revision, counts, held });
+  if ('kind' in selected) return selected;
+  if (select.keysOnly !== true && selected.entries.some(({ value }) => value === null))
+    return errorAnswer('HISTORY_TRIMMED', `a value of revision ${revision} was purged`) as Failure;
+  const entries = selected.entries.map(toRangeEntry);
+  const found = { ...selected, entries };
+  reservation.fill(found, { items: entries, bytes: entries.reduce((sum, entry) => sum + stateBytes(entry), 0) });
+  return found;
+}
+
+export function answerOf(
+  partition: Partition,
+  { entries, count, more, revision, lastChange }: IntervalOutcome,
+  isLocal: boolean,
 ): RangeAnswer {
   const summary: { -readonly [Name in keyof RangeSummary]: RangeSummary[Name] } = {
     count,
@@ -156,11 +151,11 @@ function answerOf(
   const stalenessMs = isLocal ? partition.staleness.ms : undefined;
   if (stalenessMs !== undefined) summary.stalenessMs = stalenessMs;
   if (lastChange !== undefined) summary.lastChange = lastChange;
-  return { kind: 'range', entries: entries.map(toRangeEntry), next: null, timeout: false, summary };
+  return { kind: 'range', entries, next: null, timeout: false, summary };
 }
 
 /** Extends the state in place: a copy by spreading would take as long as the rest of the read. */
-function toRangeEntry(state: KeyState): RangeEntry {
+function toRangeEntry(state: KeyState): KeyState & RangeEntry {
   const entry = state as KeyState & { version: null; purged: boolean };
   entry.version = null;
   entry.purged = false;

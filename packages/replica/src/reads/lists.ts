@@ -1,13 +1,16 @@
 import type { Asking } from '../turn/asking.ts';
 import { compareText, Fifo, type PartitionId } from '@skerry/base';
-import { stampToText, valueStamp, type Value } from '@skerry/crdt';
+import { isTombstone, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
-import { contentBytes, type ListEntry, type ReadOperation } from '@skerry/api';
+import { contentBytes, shareList, type ListEntry, type ReadOperation } from '@skerry/api';
+import type { Steps } from '../state/history/reader.ts';
 import { userRange } from '../state/stored.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { flagsOf, split, viewOf } from '../state/values/view.ts';
-import { mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
+import { listPage, mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
+import type { ReadCache, Reservation } from './read-cache.ts';
+import { eventBytes } from './watch-events.ts';
 
 /** A scan checks the turn's time budget after this many records or bytes. */
 const stepRecords = 256;
@@ -21,24 +24,30 @@ interface Query {
   readonly scope: readonly PartitionId[] | null;
 }
 
-/** A page that is being read or is queued. */
+interface Page extends Pick<ListPage, 'entries' | 'next'> {
+  readonly bytes: number;
+}
+
+/** A page that is queued, being read or being sent. */
 interface Listing extends Query {
   /** Identical requests that arrived before the scan began share it. */
   readonly askers: Asking[];
-  /** null: not begun. */
-  parts: readonly ListPart[] | null;
+  /** null: the listing is queued. */
+  steps: Steps<void> | null;
 }
 
 /** Lists this node's partitions in key order, page by page. A scan that exceeds the turn's time budget continues in the next turns. */
 export class Lists {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
+  readonly #cache: ReadCache;
   readonly #open: Fifo<Listing> = new Fifo();
   /** The listings whose scan has not begun, by {@link nameOf}. */
   readonly #waiting: Map<string, Listing> = new Map();
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
+  constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
     this.#turn = turn;
+    this.#cache = cache;
     this.#partitions = partitions;
   }
 
@@ -58,8 +67,8 @@ export class Lists {
   /** Serves as many queued listings as the turn has time for. */
   flush(): void {
     for (let first = this.#open.peek(); first !== undefined; first = this.#open.peek()) {
-      if (this.#read(first)) this.#open.shift();
-      if (!this.#turn.hasTime()) return;
+      if ((first.steps ??= this.#serve(first)).next().done === true) this.#open.shift();
+      if (!this.#turn.mayRespond || !this.#turn.hasTime()) return;
     }
   }
 
@@ -71,27 +80,46 @@ export class Lists {
       same.askers.push(asking);
       return;
     }
-    const listing: Listing = { ...query, askers: [asking], parts: null };
+    const listing: Listing = { ...query, askers: [asking], steps: null };
     this.#waiting.set(name, listing);
     this.#open.push(listing);
   }
 
-  /** Returns false if the turn ran out of time. */
-  #read(listing: Listing): boolean {
+  *#serve(listing: Listing): Steps<void> {
     const { operation, scope, askers } = listing;
-    if (listing.parts === null) this.#waiting.delete(nameOf(listing));
-    if (!askers.some((asking) => asking.isOpen())) return true;
-    const parts = (listing.parts ??= inScope(this.#partitions, scope).map((one) => new ListPart(one, operation)));
-    for (const part of parts) {
-      while (!part.isDone) {
-        part.step();
-        if (!part.isDone && !this.#turn.hasTime()) return false;
+    const { prefix, after, limit, keysOnly } = operation;
+    this.#waiting.delete(nameOf(listing));
+    const parts = inScope(this.#partitions, scope).map((one) => new ListPart(one, operation));
+    const name = JSON.stringify(['list', prefix, after, limit, keysOnly, scope]);
+    let page = parts.some((part) => part.pendingKeys().length > 0) ? undefined : this.#cache.find<Page>(name);
+    if (page === undefined) {
+      const reservation = this.#cache.reserve<Page>(name, { key: prefix, prefix: true });
+      for (const part of parts) {
+        while (!part.isDone) {
+          if (!askers.some((asking) => asking.isOpen())) return;
+          part.step();
+          if (!part.isDone) yield;
+        }
       }
+      page = mergedPage(parts, limit, reservation);
     }
-    const page = mergeLists(parts, operation.limit);
-    for (const asking of askers) asking.answer(page);
-    return true;
+    const answer = listPage(page, parts);
+    if (askers.length > 1) shareList(page.entries);
+    for (const [at, asking] of askers.entries()) {
+      if (at > 0 && !this.#turn.mayRespond) yield;
+      asking.answer(answer);
+      this.#turn.countResponse(page.bytes);
+    }
   }
+}
+
+/** Only a page of committed values is kept. */
+function mergedPage(parts: readonly ListPart[], limit: number, reservation: Reservation<Page>): Page {
+  const { entries, next } = mergeLists(parts, limit);
+  const bytes = entries.reduce((sum, entry) => sum + eventBytes(entry), 0);
+  const page = { entries, next, bytes };
+  if (!parts.some(({ hasPending }) => hasPending)) reservation.fill(page, { items: entries, bytes });
+  return page;
 }
 
 /**
@@ -130,6 +158,8 @@ class ListPart implements ListPage {
   /** The page was truncated after this key; null: it is complete. */
   next: string | null = null;
   isDone = false;
+  /** The page shows pending writes. */
+  hasPending = false;
   readonly stalenessMs?: number;
   readonly #partition: Partition;
   readonly #operation: ListOperation;
@@ -149,7 +179,8 @@ class ListPart implements ListPage {
   step(): void {
     const { state } = this.#partition;
     const range = userRange(state.keys, this.#operation.prefix, this.#after);
-    const pending = this.#pendingKeys();
+    const pending = this.pendingKeys();
+    this.hasPending ||= pending.length > 0;
     let at = 0;
     let count = 0;
     let bytes = 0;
@@ -163,7 +194,7 @@ class ListPart implements ListPage {
       if (pending[at] === key) {
         this.#addView(key);
         at++;
-      } else this.#add(key, decode());
+      } else this.#add(key, decode(this.#operation.keysOnly));
     }
     for (; at < pending.length; at++) {
       if (this.#isFull) return this.#cutOff();
@@ -182,7 +213,7 @@ class ListPart implements ListPage {
   }
 
   /** The keys with pending writes that the scan has not reached, in order. */
-  #pendingKeys(): readonly string[] {
+  pendingKeys(): readonly string[] {
     if (this.#operation.consistent) return [];
     const { prefix } = this.#operation;
     const { pending, readAhead, state } = this.#partition;
@@ -196,11 +227,12 @@ class ListPart implements ListPage {
 
   #add(key: string, value: Value | null): void {
     this.#after = key;
-    const view = viewOf(value);
-    if (value === null || view === null) return;
-    const { keysOnly } = this.#operation;
-    this.#bytes += key.length + (keysOnly ? 0 : contentBytes(view));
+    if (value === null || isTombstone(value)) return;
+    const view = this.#operation.keysOnly ? null : viewOf(value);
+    this.#bytes += key.length + contentBytes(view);
     const version = stampToText(valueStamp(value));
-    this.entries.push(keysOnly ? { key, version, value: null } : { key, version, ...split(view), ...flagsOf(value) });
+    this.entries.push(
+      view === null ? { key, version, value: null } : { key, version, ...split(view), ...flagsOf(value) },
+    );
   }
 }

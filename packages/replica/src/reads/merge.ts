@@ -35,6 +35,11 @@ export function mergeLists(pages: readonly ListPage[], limit: number): ListPage 
   const entries = known.sort((a, b) => compareText(a.key, b.key)).slice(0, limit);
   if (pages.length > 1) entries.length = countWithin(entries, mergedBytesMax);
   const next = entries.length < known.length ? (entries.at(-1)?.key ?? null) : end;
+  return listPage({ entries, next }, pages);
+}
+
+/** A response that is as stale as the stalest of its parts. */
+export function listPage({ entries, next }: Pick<ListPage, 'entries' | 'next'>, pages: readonly ListPage[]): ListPage {
   const stalenessMs = Math.max(...pages.map((page) => page.stalenessMs ?? Infinity));
   return { kind: 'list', entries, next, timeout: false, ...(Number.isFinite(stalenessMs) && { stalenessMs }) };
 }

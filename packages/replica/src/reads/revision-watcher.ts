@@ -1,6 +1,7 @@
 import {
   inInterval,
   intervalBytesMax,
+  mapList,
   type ChangeEvent,
   type ChangesAnswer,
   type ChangesOperation,
@@ -11,13 +12,13 @@ import type { Version } from '../state/history/chunk.ts';
 import { stateOf } from '../state/history/interval-reader.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { replayPage, type ReplayPage, type RevisionEvent } from '../state/history/replay.ts';
-import { withoutValue } from '../state/history/selection.ts';
+import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
 import { isWithin } from './narrowed.ts';
 import type { PageRoom } from './watch-state.ts';
-import { Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
+import { sharedEvents, Watcher, type News, type NewsOrigin, type WatchHost } from './watcher.ts';
 
 /** A page of news is larger than one of a replay, so that a watcher keeps up with the writes of a busy turn. */
 const newsPageBytes = 1_024 * 1_024;
@@ -76,9 +77,11 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     const { revision } = this.#partition.state.header.history;
     if (this.isReplaying) return this.isReportDue ? this.#page([]) : this.#replay(room);
     if (this.news.length > 0 && !this.isReportDue) {
-      const events = this.takeNews(newsPageBytes).flatMap((news) => news.events);
-      const last = this.news.length === 0 ? revision : (events.at(-1) as RevisionEvent).change.revision;
-      return this.#pageOf({ events: events.filter((event) => this.#isNew(event)), revision: last });
+      const news = this.takeNews(newsPageBytes);
+      const all = news.length === 1 ? (news[0] as News<RevisionEvent>).events : news.flatMap(({ events }) => events);
+      const last = this.news.length === 0 ? revision : (all.at(-1) as RevisionEvent).change.revision;
+      const events = all.filter((event) => this.#isNew(event));
+      return this.#pageOf({ events: sharedEvents(events, news), revision: last });
     }
     this.#pass(revision);
     if (this.isReportDue) return this.#page([]);
@@ -117,6 +120,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     const steps = (this.#steps ??= replayPage(state, {
       after: Math.max(this.#position, facts.oldestRevision),
       isWatched: (key) => inInterval(key, this.operation) && isWithin(key, this.operation),
+      quiet: this.#quietSpans(),
       withPrevious: this.operation.previous === true,
       room,
     }));
@@ -134,20 +138,29 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     }
   }
 
+  #quietSpans(): QuietSpans {
+    const { key, end, within } = this.operation;
+    const name = JSON.stringify(['history', this.#partition.state.header.history.generation, key, end, within]);
+    return this.#host.cache.facts(name, quietSpansBytes, () => new QuietSpans());
+  }
+
   /** The page ends before a revision that wrote a purged value, and the watch ends there. */
   #pageOf({ events, revision }: ReplayPage, compactedRevision = 0): ChangesAnswer | null {
     const purged = this.operation.keysOnly === true ? undefined : events.find(({ version }) => version?.value === null);
     const end = purged?.change.revision ?? revision + 1;
-    const shown = events.filter(({ change }) => change.revision < end);
+    const shown = purged === undefined ? events : events.filter(({ change }) => change.revision < end);
     if (purged !== undefined && shown.length === 0) return this.#endCompacted(end + 1);
     if (purged !== undefined) this.fallBack();
     this.#position = Math.max(this.#position, end - 1);
-    return shown.length === 0 ? null : this.#page(shown.map((event) => this.#eventOf(event, compactedRevision)));
+    if (shown.length === 0) return null;
+    // Only news are shared, and no compaction applies to them.
+    const form = this.operation.keysOnly === true ? 'keys' : 'values';
+    const name = this.operation.previous === true ? `${form} and previous` : form;
+    return this.#page(mapList(shown, name, (event) => this.#eventOf(event, compactedRevision)));
   }
 
   #eventOf({ change: { key, revision, previous }, version }: RevisionEvent, compactedRevision: number): ChangeEvent {
-    const shown = (one: Version): KeyState =>
-      this.operation.keysOnly === true ? withoutValue(stateOf(key, one)) : stateOf(key, one);
+    const shown = (one: Version): KeyState => stateOf(key, one, this.operation.keysOnly === true ? null : one.value);
     const event: ChangeEvent =
       version === null
         ? { key, value: null, createRevision: 0, modRevision: revision, changeCount: 0, deleted: true }

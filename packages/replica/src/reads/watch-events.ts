@@ -68,15 +68,15 @@ export class PendingEvent {
 export class EventBatch {
   readonly events: WatchEvent[] = [];
   /** Keys whose last event has the current value of a merging type. A merge can change that value without changing its version. */
-  readonly #current: Set<string> = new Set();
+  #current: Set<string> | null = null;
 
   /** Returns the event, or null if another one reports the change. */
   add(pending: PendingEvent): WatchEvent | null {
     const { key, typed } = pending.change;
-    const event = typed && this.#current.has(key) ? null : pending.event();
+    const event = typed && this.#current?.has(key) === true ? null : pending.event();
     if (event === null) return null;
-    if (typed) this.#current.add(key);
-    else this.#current.delete(key);
+    if (typed) (this.#current ??= new Set()).add(key);
+    else this.#current?.delete(key);
     this.events.push(event);
     return event;
   }

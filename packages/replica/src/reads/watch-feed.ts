@@ -1,6 +1,7 @@
 import { logIndex } from '@skerry/raft';
 import type { Partition } from '../partition.ts';
 import { decodeChanges, resolveChange, type Change } from '../state/values/feed.ts';
+import type { QuietSpans } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
 import { isWithin } from './narrowed.ts';
 import { belongsTo, type WatchTarget } from './watch-events.ts';
@@ -35,26 +36,47 @@ export function feedRanges(partitions: readonly Partition[], partition: Partitio
   return [{ source, first, last }, ...ranges];
 }
 
-/** The changes in `ranges` to the watched keys of `partition`, by log entry. */
+/** The changes in `ranges` to the watched keys of `partition`, by log entry. It skips the entries in `quiet`, and adds to those. */
 export function* readFeed(
   partition: Partition,
   ranges: readonly FeedRange[],
-  target: WatchTarget,
+  { target, quiet }: { readonly target: WatchTarget; readonly quiet: QuietSpans },
 ): Iterable<{ readonly index: number; readonly changes: readonly Change[] }> {
   const isWatched = ({ key }: { readonly key: string }): boolean =>
     (target.prefix ? key.startsWith(target.key) : key === target.key) &&
     isWithin(key, target) &&
     belongsTo(partition, key);
-  for (const { source, first, last } of ranges) {
-    if (first > last) continue;
-    const { keys } = source.state;
-    for (const record of source.turn.store.scan({ from: keys.feed(first), to: keys.feed(last + 1) })) {
-      const changes = decodeChanges(record.value).filter(isWatched);
+  for (const range of ranges) {
+    let quietAfter = range.first - 1;
+    for (const { index, bytes } of recordsIn(range, quiet)) {
+      const changes = decodeChanges(bytes).filter(isWatched);
       if (changes.length === 0) continue;
-      const index = Number.parseInt(record.key.slice(-12), 16);
+      quiet.add(quietAfter, index - 1);
+      quietAfter = index;
       let data: Uint8Array | null = null;
-      const entry = (): Uint8Array => (data ??= source.log.entry(logIndex(index)).data);
+      const entry = (): Uint8Array => (data ??= range.source.log.entry(logIndex(index)).data);
       yield { index, changes: changes.map((change) => resolveChange(change, entry)) };
+    }
+    quiet.add(quietAfter, range.last);
+  }
+}
+
+function* recordsIn(
+  { source, first, last }: FeedRange,
+  quiet: QuietSpans,
+): Iterable<{ readonly index: number; readonly bytes: Uint8Array }> {
+  const { keys, store } = source.state;
+  for (let after = quiet.skip(first - 1); after < last;) {
+    const records = store.scan({ from: keys.feed(after + 1), to: keys.feed(last + 1) });
+    after = last;
+    for (const { key, value } of records) {
+      const index = Number.parseInt(key.slice(-12), 16);
+      const quietUntil = quiet.skip(index - 1);
+      if (quietUntil < index) yield { index, bytes: value };
+      else {
+        after = quietUntil;
+        break;
+      }
     }
   }
 }

@@ -7,12 +7,22 @@ import type { ScannedRecord } from '../state/values/deleted-ranges.ts';
 import type { AppliedChange } from '../state/values/feed.ts';
 import type { CursorPositions } from './cursors.ts';
 import { isWithin } from './narrowed.ts';
+import type { ReadCache } from './read-cache.ts';
 import { belongsTo, eventBytes, eventOf, eventOverheadBytes, type WatchTarget } from './watch-events.ts';
 
 /** How much more fits in a page. */
 export interface PageRoom {
   events: number;
   bytes: number;
+}
+
+/** A page of a state, and how far it moves a watch on. */
+interface StatePage {
+  readonly events: readonly WatchEvent[];
+  /** Of the partitions that were unsent before it: how many it has begun or continued, and how many it has completed. */
+  readonly enteredCount: number;
+  readonly completedCount: number;
+  readonly after: string | null;
 }
 
 /** What a key held before a change; `event` null: it did not exist. */
@@ -92,7 +102,30 @@ export class WatchState {
   }
 
   /** Returns null if the state cannot be completed, because one of its values was purged meanwhile. */
-  nextPage(room: PageRoom): WatchEvent[] | null {
+  nextPage(room: PageRoom, cache: ReadCache): readonly WatchEvent[] | null {
+    if (this.#overwritten.size > 0) return this.#readPage({ ...room });
+    // The rest of the state is the current one, so it is the same for all watches that have come this far.
+    const { key, prefix, within } = this.#target;
+    const unsent = this.#unsent.map(({ id }) => id);
+    const name = JSON.stringify(['state', key, prefix, within, unsent, this.#after, room.events, room.bytes]);
+    const known = cache.find<StatePage>(name);
+    if (known !== undefined) return this.#pass(known);
+    const reservation = cache.reserve<StatePage>(name, { key, prefix });
+    const events = this.#readPage({ ...room }) as WatchEvent[];
+    const enteredCount = unsent.filter((id) => this.positions[id] != null).length;
+    const page = { events, enteredCount, completedCount: unsent.length - this.#unsent.length, after: this.#after };
+    reservation.fill(page, { items: events, bytes: events.reduce((sum, event) => sum + eventBytes(event), 0) });
+    return events;
+  }
+
+  #pass({ events, enteredCount, completedCount, after }: StatePage): readonly WatchEvent[] {
+    for (const { id, state } of this.#unsent.slice(0, enteredCount)) this.positions[id] ??= state.applied;
+    this.#unsent.splice(0, completedCount);
+    this.#after = after;
+    return events;
+  }
+
+  #readPage(room: PageRoom): WatchEvent[] | null {
     const events: WatchEvent[] = [];
     for (let partition = this.#unsent[0]; partition !== undefined && hasRoom(room); partition = this.#unsent[0]) {
       this.positions[partition.id] ??= partition.state.applied;

@@ -1,14 +1,31 @@
 import type { PartitionId } from '@skerry/base';
-import type { Answer, ChangesAnswer } from '@skerry/api';
+import { shareList, type Answer, type ChangesAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
+import type { ReadCache } from './read-cache.ts';
 import type { PageRoom } from './watch-state.ts';
 
 /** One log entry's changes to a key, prefix or interval. All of its watchers share this object, and there can be thousands. */
 export interface News<Event> {
   readonly events: Event[];
   bytes: number;
+  /** The events of the last pages that ended with these news; null: they have only one watcher. */
+  readonly pages: (readonly unknown[])[] | null;
+}
+
+/** Watchers of the same keys have different pages only if their rights, options or backlogs differ. */
+const sharedPagesMax = 4;
+
+/** The array that another watcher's page has for exactly these events, or else `events`. `news` are those that they come from. */
+export function sharedEvents<Event>(events: readonly Event[], news: readonly News<unknown>[]): readonly Event[] {
+  const pages = news.at(-1)?.pages ?? null;
+  if (pages === null) return events;
+  for (const page of pages)
+    if (page.length === events.length && page.every((event, at) => event === events[at])) return page as Event[];
+  shareList(events);
+  if (pages.push(events) > sharedPagesMax) pages.shift();
+  return events;
 }
 
 /** The log entry that some news come from. */
@@ -25,6 +42,7 @@ export type Page = WatchPage | ChangesAnswer;
 export interface WatchHost {
   readonly turn: Turn;
   readonly partitions: readonly Partition[];
+  readonly cache: ReadCache;
   /** The watchers that are in the middle of a page of their replay. They keep this set themselves. */
   readonly replaying: Set<Watcher<unknown>>;
   /** The watcher has something to send. */
@@ -66,7 +84,8 @@ export abstract class Watcher<Event> {
 
   /** Removes the oldest news, until they reach `bytesMax`. */
   protected takeNews(bytesMax: number = Number.POSITIVE_INFINITY): News<Event>[] {
-    let [count, bytes] = [0, 0];
+    let count = 0;
+    let bytes = 0;
     while (count < this.news.length && bytes < bytesMax) bytes += (this.news[count++] as News<Event>).bytes;
     this.newsBytes -= bytes;
     return this.news.splice(0, count);

@@ -6,15 +6,16 @@ import type { AppliedBatch } from '../state/state-machine.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
-import { isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';
+import { CursorTexts, isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';
 import { FeedWatcher, type FeedHost, type WatchOperation } from './feed-watcher.ts';
 import { LeaderContact } from './leader-contact.ts';
+import type { ReadCache } from './read-cache.ts';
 import { RevisionWatcher } from './revision-watcher.ts';
 import { severalCounters } from './revisions.ts';
 import { belongsTo, eventOverheadBytes, PendingEvent } from './watch-events.ts';
 import { WatchIndex } from './watch-index.ts';
 import { OverwrittenValues } from './watch-state.ts';
-import { awaitsReady, type News, type NewsOrigin, type Watcher } from './watcher.ts';
+import { awaitsReady, type News, type NewsOrigin, type Page, type Watcher } from './watcher.ts';
 
 /** A page of the current state, or of the changes that a watcher missed. */
 const pageEventsMax = 500;
@@ -69,13 +70,15 @@ export class Watches {
   /** Valid while there are watchers of revisions. */
   #mark: HistoryMark = { revision: 0, breaks: 0 };
 
-  constructor(turn: Turn, partitions: readonly Partition[]) {
+  constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
     this.#turn = turn;
     this.#partitions = partitions;
     this.#epoch = turn.epoch.value;
     this.#host = {
       turn,
       partitions,
+      cache,
+      cursors: new CursorTexts(turn),
       overwritten: new OverwrittenValues(),
       sendingState: new Set(),
       replaying: new Set(),
@@ -217,7 +220,7 @@ export class Watches {
     }
     for (const watcher of [...this.#due]) {
       this.#sendPage(watcher);
-      if (!this.#turn.hasTime()) return;
+      if (!this.#turn.mayRespond || !this.#turn.hasTime()) return;
     }
   }
 
@@ -291,6 +294,7 @@ export class Watches {
       watcher.sentMs = this.#turn.now.monoMs;
       if (watcher.news.length > 0 && watcher.isWaiting) this.#backedUp.add(watcher);
       const isBehind = this.#partitions.some((one) => this.#contact.isBehind(one) && watcher.isSource(one));
+      this.#turn.countResponse(pageBytes(page));
       this.#turn.answer(watcher.handle, isBehind ? { ...page, behind: true } : page);
     }
     if (watcher.hasWork) this.#wake(watcher);
@@ -323,10 +327,17 @@ function addNews<Event>(
 ): void {
   for (const watchers of groups) {
     let news = byGroup.get(watchers);
-    if (news === undefined) byGroup.set(watchers, (news = { events: [], bytes: 0 }));
+    if (news === undefined)
+      byGroup.set(watchers, (news = { events: [], bytes: 0, pages: watchers.size > 1 ? [] : null }));
     news.events.push(event);
     news.bytes += bytes;
   }
+}
+
+function pageBytes({ events }: Page): number {
+  let bytes = 0;
+  for (const { key, value } of events) bytes += eventOverheadBytes + key.length + (value?.length ?? 0);
+  return bytes;
 }
 
 function markOf({ state }: Partition): HistoryMark {

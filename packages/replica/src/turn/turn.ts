@@ -16,6 +16,13 @@ import { Slices } from './slices.ts';
 import { RegionVersions } from './region-versions.ts';
 import { Versions } from './versions.ts';
 
+/**
+ * A shared result takes no time to read, but each response takes time to send. So a turn sends this many bytes of them at most, and
+ * each one counts as much as a call to its socket costs.
+ */
+const responseBytesMax = 2 * 1_024 * 1_024;
+const responseOverheadBytes = 8 * 1_024;
+
 /** Who carries out effects that had to wait for the disk; `after-disk.ts` lists them. */
 export interface DiskWaiter<Effect> {
   durable(effect: Effect): void;
@@ -70,6 +77,7 @@ export class Turn {
   readonly link: LinkOutbox = new LinkOutbox();
   /** The members of this region with their addresses, which other regions are told. */
   nodes: RegionDirectoryEntry['nodes'] = [];
+  #responseBytes = 0;
   #messages: Map<NodeId, PeerMessage[]> = new Map();
   #answers: { handle: RequestHandle; answer: Answer }[] = [];
   /** In order of batch. */
@@ -90,6 +98,24 @@ export class Turn {
     this.now = now;
     this.epoch = new Epoch(this);
     this.#deadlineSlot = this.#slotOf(now.monoMs);
+  }
+
+  beginFlush(now: Now, hasTime: () => boolean): void {
+    this.now = now;
+    this.hasTime = hasTime;
+    this.hasApplied = false;
+    this.hasSentState = false;
+    this.#responseBytes = 0;
+  }
+
+  /** Counts a response with a listing or a page of a watch. */
+  countResponse(bytes: number): void {
+    this.#responseBytes += responseOverheadBytes + bytes;
+  }
+
+  /** False: further listings and pages wait for the next turn. */
+  get mayRespond(): boolean {
+    return this.#responseBytes < responseBytesMax;
   }
 
   send(to: NodeId, said: PeerMessage): void {

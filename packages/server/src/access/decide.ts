@@ -1,5 +1,5 @@
 import { compareText } from '@skerry/base';
-import { programAccesses } from '@skerry/protocol';
+import { filterList, programAccesses } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { showOutcome, usesReservedId } from './outcomes.ts';
@@ -193,8 +193,8 @@ function isOthers(prefix: string): boolean {
 
 const showWatch: Show = (answer, rights) => {
   if (answer.kind !== 'watch') return answer;
-  const events = answer.events.filter(({ key }) => rights.may('watch', key));
-  if (events.length === answer.events.length) return answer;
+  const events = filterList(answer.events, ({ key }) => rights.may('watch', key));
+  if (events === answer.events) return answer;
   // The next page of a state or a backlog waits for this one, and `behind` is news even without events.
   const isNeeded = events.length > 0 || answer.reset !== undefined || answer.more === true || answer.behind === true;
   return isNeeded ? { ...answer, events } : null;
@@ -244,7 +244,7 @@ function isDone(part: string, after: string): boolean {
 
 function showList(answer: NodeAnswer, following: string | null): NodeAnswer {
   if (answer.kind !== 'list' || answer.timeout) return answer;
-  const entries = answer.entries.filter(({ key }) => !isOwnKey(key));
+  const entries = filterList(answer.entries, ({ key }) => !isOwnKey(key));
   const next = answer.next === null ? following && jump + following : isOwnKey(answer.next) ? jump : answer.next;
   return { ...answer, entries, next };
 }

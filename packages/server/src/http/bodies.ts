@@ -1,13 +1,14 @@
 import { utf8Decode } from '@skerry/base';
-import type {
-  HttpConflictsResponse,
-  HttpEntry,
-  HttpKeyResponse,
-  HttpListResponse,
-  HttpReceiptResponse,
-  HttpTxnResponse,
-  HttpView,
-  HttpWatchEvent,
+import {
+  encodingOf,
+  type HttpConflictsResponse,
+  type HttpEntry,
+  type HttpKeyResponse,
+  type HttpListResponse,
+  type HttpReceiptResponse,
+  type HttpTxnResponse,
+  type HttpView,
+  type HttpWatchEvent,
 } from '@skerry/protocol';
 import type { Answer, KeyAnswer, ListEntry, ValueView, WatchAnswer } from '@skerry/replica';
 import { HttpError, receiptAddress, ticketAddress } from './problem.ts';
@@ -85,24 +86,29 @@ export function txnBody(answer: Of<'txn'>, region: string): HttpTxnResponse {
   };
 }
 
-export function listBody(answer: Of<'list'>, region: string): HttpListResponse {
-  return {
-    entries: answer.entries.map(entryBody),
+/** The JSON text of an {@link HttpListResponse}. */
+export function listJson(answer: Of<'list'>, region: string): Buffer {
+  const rest: Omit<HttpListResponse, 'entries'> = {
     next: answer.next,
     timeout: answer.timeout,
     region,
     ...(answer.behind && { behind: true }),
     ...(answer.stalenessMs !== undefined && { stalenessMs: answer.stalenessMs }),
   };
+  return around(answer.entries, '{"entries":', `,${JSON.stringify(rest).slice(1)}`);
 }
 
-export function watchBody(answer: WatchAnswer): HttpWatchEvent {
-  return {
-    events: answer.events.map(entryBody),
-    cursor: answer.cursor,
-    ...(answer.reset === undefined ? {} : { reset: answer.reset }),
-    ...(answer.behind && { behind: true }),
-  };
+/** The server-sent event whose data is an {@link HttpWatchEvent}. */
+export function watchEvent({ events, cursor, reset, behind }: WatchAnswer): Buffer {
+  const rest: Omit<HttpWatchEvent, 'events'> = { cursor, ...(reset && { reset }), ...(behind && { behind }) };
+  // Within a state there is no cursor. An empty ID would erase the event source's last one, so that it would resume without the rest.
+  const id = cursor === '' ? '' : `id: ${cursor}\n`;
+  return around(events, `${id}data: {"events":`, `,${JSON.stringify(rest).slice(1)}\n\n`);
+}
+
+function around(entries: readonly ListEntry[], before: string, after: string): Buffer {
+  const list = encodingOf(entries, 'http', () => Buffer.from(JSON.stringify(entries.map(entryBody))));
+  return Buffer.concat([Buffer.from(before), list, Buffer.from(after)]);
 }
 
 export function receiptBody(answer: Of<'receipt'>, region: string): HttpReceiptResponse {

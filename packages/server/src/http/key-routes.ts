@@ -4,7 +4,7 @@ import type { KeyAnswer, TxnOperation, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ClientLimits } from '../limits.ts';
 import type { Asking } from './asking.ts';
-import { expectAnswer, keyAnswerOfTxn, keyBody, listBody, requireInTime } from './bodies.ts';
+import { expectAnswer, keyAnswerOfTxn, keyBody, listJson, requireInTime } from './bodies.ts';
 import { formOf } from './forms.ts';
 import { readAtRevision } from './history-routes.ts';
 import { bytesOf, isUtf8, readContentType, readJson } from './json.ts';
@@ -178,5 +178,6 @@ async function listKeys(asking: Asking, request: FastifyRequest, reply: FastifyR
   const answer = expectAnswer(await asking.list(reply, operation, patienceOf(parameters).timeoutMs), 'list');
   requireInTime(answer);
   requireFresh(reply, answer, parameters);
-  return listBody(answer, asking.region);
+  reply.type('application/json; charset=utf-8');
+  return listJson(answer, asking.region);
 }

@@ -6,7 +6,7 @@ import { callerOf, retryAfter } from '../access/callers.ts';
 import type { ClientLimits } from '../limits.ts';
 import type { RequestOwner } from '../requests.ts';
 import type { Asking } from './asking.ts';
-import { expectAnswer, watchBody } from './bodies.ts';
+import { expectAnswer, watchEvent } from './bodies.ts';
 import { readParameters } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
@@ -143,11 +143,7 @@ class WatchStream implements RequestOwner {
     if (this.#ended) return;
     try {
       const changes: WatchPage = expectAnswer(answer, 'watch');
-      const body = watchBody(changes);
-      // Within a state there is no cursor, and an empty id would take the last one from an event source: cut off there, it would go on from
-      // the moment in which it comes again, without the rest.
-      const id = body.cursor === '' ? '' : `id: ${body.cursor}\n`;
-      this.#write(`${id}data: ${JSON.stringify(body)}\n\n`);
+      this.#write(watchEvent(changes));
       if (changes.reset === 'more' || changes.more === true) this.#whenDrained();
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
@@ -191,7 +187,7 @@ class WatchStream implements RequestOwner {
     else this.#response.once('drain', onReady);
   }
 
-  #write(text: string): void {
+  #write(text: string | Buffer): void {
     if (this.#response.writableLength > this.#options.limits.unreadBytesMax) {
       // It does not read; ending politely would queue still more.
       this.#options.countError('SLOW_CONSUMER');

@@ -274,7 +274,7 @@ describe('the cost of watches', () => {
     for (let i = 0; i < 1_000; i++)
       for (const end of [{}, { end: `k${i}0` }, { end: `k${i}/x` }])
         world.call('n1', changes({ key: `k${i}/`, ...end }));
-    world.run(5);
+    world.run(20);
     const touched = (['accepts', 'nextPage'] as const).map((name) => vi.spyOn(RevisionWatcher.prototype, name));
     ask(set('k7/y', 'x'));
     expect(touched.map((spy) => spy.mock.calls.length)).toEqual([1, 1]);

@@ -160,6 +160,42 @@ it('a range returns what a naive model had at its revision, while writes continu
   );
 });
 
+it('repeated ranges and their next pages return what a naive model has, whatever was read before', () => {
+  const reading = fc.record({
+    from: fc.constantFrom('', 'm/', 'm/1', 'm/150\0'),
+    end: fc.constantFrom('', 'm0', 'm/250'),
+    selection: fc.constantFrom({ limit: 40 }, { limit: 70, descending: true }, { countOnly: true }, { keysOnly: true }),
+    back: fc.option(fc.nat(5), { freq: 2 }),
+  });
+  const many = fc
+    .tuple(fc.nat(200), fc.constantFrom('x', 'y', null))
+    .map(([first, one]): Writes => Array.from({ length: 120 }, (_, i) => [`m/${first + i}`, one]));
+  const round = fc.tuple(fc.oneof(writes, many), fc.array(reading, { maxLength: 4 }), fc.constantFrom(0, 0, 1_200));
+  fc.assert(
+    fc.property(fc.array(round, { minLength: 6, maxLength: 12 }), (drawn) => {
+      const { world, ask } = slowRegion();
+      const model = new Model();
+      for (const [batch, readings, pauseMs] of drawn) {
+        model.write(batch);
+        ask(writeAll(batch));
+        world.run(pauseMs);
+        for (const { from, end, selection: chosen, back } of readings) {
+          const revision = Math.max(1, model.revision - (back ?? 0));
+          let read = { key: from, end, ...chosen, ...(back !== null && { revision }) } as IntervalRead;
+          for (let more = true; more;) {
+            const { entries, summary } = answerOf(ask(select(read)), 'range');
+            more = summary?.more === true;
+            expect({ entries: entries.map(entryOf), count: summary?.count, more }).toEqual(model.read(read, revision));
+            const last = entries.at(-1)?.key ?? '';
+            read = read.descending === true ? { ...read, end: last } : { ...read, key: `${last}\0` };
+          }
+        }
+      }
+    }),
+    { numRuns: 15 },
+  );
+});
+
 it('a watch delivers the events of a naive model in whole revisions, however slowly its client reads', () => {
   const extra = fc.record({
     back: fc.option(fc.integer({ min: -2, max: 30 })),

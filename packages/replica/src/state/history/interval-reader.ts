@@ -2,7 +2,8 @@ import { compareText } from '@skerry/base';
 import { isEmptyInterval, type KeyInterval, type KeyState } from '@skerry/api';
 import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
 import type { Machine } from '../machine.ts';
-import { decodeKeyRecord, type KeyRecord } from '../values/key-record.ts';
+import type { ScannedRecord } from '../values/deleted-ranges.ts';
+import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
 import type { Version } from './chunk.ts';
 import type { HistoryFacts } from './facts.ts';
 import { hasHistory } from './history.ts';
@@ -15,8 +16,8 @@ const stepBytes = 64 * 1_024;
 /** Keys in ascending order, and nothing between two pieces of work. The state machine may continue after any item. */
 export type States = Generator<KeyState | void, void, undefined>;
 
-export function stateOf(key: string, version: Version): KeyState {
-  const { value, createRevision, modRevision, changeCount, lease, flags, lockIndex } = version;
+export function stateOf(key: string, version: Version, value: Uint8Array | null = version.value): KeyState {
+  const { createRevision, modRevision, changeCount, lease, flags, lockIndex } = version;
   const state: { -readonly [Name in keyof KeyState]: KeyState[Name] } = {
     key,
     value,
@@ -56,16 +57,22 @@ export interface IntervalScan {
   readonly onDeletion?: ((revision: number) => void) | undefined;
   /** Is called for each key that the scan visits. With it, no tombstones are skipped, so all replicas see the same calls and pauses. */
   readonly onKey?: (isUnchanged: boolean) => void;
+  /** The states have no values, which saves copying them. */
+  readonly isWithoutValues?: boolean;
+  /** The number of keys after which the caller may stop. The scan then begins with a smaller step. */
+  readonly wantedCount?: number | undefined;
 }
 
 export function* scanInterval(machine: Machine, interval: KeyInterval, scan: IntervalScan): States {
-  const { revision, onDeletion, onKey } = scan;
+  const { revision, onDeletion, onKey, isWithoutValues = false } = scan;
   const { history } = machine.values;
   // Within a Raft entry, the changes of its earlier commands are not stored yet.
   if (revision < history.facts.revision) history.log.flush();
   const reader = new HistoryReader(machine);
-  for (let rest = isEmptyInterval(interval) ? null : interval; rest !== null;) {
-    const step = readStep(machine, rest, (onDeletion ?? onKey) !== undefined);
+  const withTombstones = (onDeletion ?? onKey) !== undefined;
+  let size = firstStepSize(scan);
+  for (let rest = isEmptyInterval(interval) ? null : interval; rest !== null; size = Math.min(stepRecords, 2 * size)) {
+    const step = readStep(machine, rest, { size, withTombstones, isWithoutValues });
     if (revision < history.facts.revision) addRemoved(machine, rest, step);
     for (const [key, record] of step.records) {
       let version = history.versionOf(key, record);
@@ -73,11 +80,47 @@ export function* scanInterval(machine: Machine, interval: KeyInterval, scan: Int
       const isUnchanged = version === null ? revision === history.facts.revision : version.modRevision <= revision;
       onKey?.(isUnchanged);
       if (!isUnchanged) version = yield* reader.versionAt(key, revision);
-      if (version !== null) yield stateOf(key, isUnchanged ? version : { ...version, value: copyOf(version) });
+      if (version === null) continue;
+      yield stateOf(key, version, isWithoutValues ? null : isUnchanged ? version.value : copyOf(version));
     }
     rest = step.next === null ? null : { ...rest, key: step.next };
     if (rest !== null) yield;
   }
+}
+
+/** Like {@link scanInterval}, in descending order of the keys. */
+export function* scanIntervalDown(machine: Machine, interval: Required<KeyInterval>, scan: IntervalScan): States {
+  let { end } = interval;
+  for (let size = firstStepSize(scan); ; size = Math.min(stepRecords, 2 * size)) {
+    const key = startOfLastStep(machine, { key: interval.key, end }, size);
+    const states: KeyState[] = [];
+    for (const state of scanInterval(machine, { key, end }, { ...scan, wantedCount: undefined })) {
+      if (state === undefined) yield;
+      else states.push(state);
+    }
+    yield* states.reverse();
+    if (key === interval.key) return;
+    end = key;
+    yield;
+  }
+}
+
+function firstStepSize({ wantedCount = stepRecords }: IntervalScan): number {
+  return Math.min(stepRecords, wantedCount);
+}
+
+function startOfLastStep({ keys, store }: Machine, interval: Required<KeyInterval>, size: number): string {
+  if (isEmptyInterval(interval)) return interval.key;
+  let [count, bytes] = [0, 0];
+  for (const { key, value } of store.scan({ ...storageRangeOf(keys, interval), reverse: true })) {
+    bytes += value.length;
+    if (++count === size || bytes >= stepBytes) return key.slice(keys.userFrom.length);
+  }
+  return interval.key;
+}
+
+function storageRangeOf(keys: Machine['keys'], { key, end }: Required<KeyInterval>): StorageRange {
+  return { from: keys.user(key), to: end === '' ? keys.userTo : keys.user(end) };
 }
 
 /** A view would keep its whole chunk in memory. */
@@ -92,21 +135,29 @@ interface Step {
   next: string | null;
 }
 
-function readStep({ values, keys, store }: Machine, { key: from, end }: KeyInterval, withTombstones: boolean): Step {
+interface StepOptions {
+  readonly size: number;
+  readonly withTombstones: boolean;
+  readonly isWithoutValues: boolean;
+}
+
+function readStep({ values, keys, store }: Machine, { key: from, end }: KeyInterval, options: StepOptions): Step {
+  const { size, withTombstones, isWithoutValues } = options;
   if (end === undefined) return { records: hasHistory(from) ? [[from, values.read(from)]] : [], next: null };
-  const range = { from: keys.user(from), to: end === '' ? keys.userTo : keys.user(end) };
+  const range = storageRangeOf(keys, { key: from, end });
+  const decode = isWithoutValues ? viewKeyRecord : decodeKeyRecord;
   const scan = (part: StorageRange): Iterable<StorageRecord> => store.scan(part);
-  const all: Iterable<StorageRecord & { readonly record?: () => KeyRecord }> = withTombstones
+  const all: Iterable<StorageRecord & Partial<ScannedRecord>> = withTombstones
     ? scan(range)
     : values.records.deleted.scan(range, scan);
   const records: Step['records'] = [];
   let [count, bytes] = [0, 0];
   for (const stored of all) {
     const key = stored.key.slice(keys.userFrom.length);
-    if (count++ === stepRecords || bytes >= stepBytes) return { records, next: key };
+    if (count++ === size || bytes >= stepBytes) return { records, next: key };
     if (!hasHistory(key)) continue;
     bytes += stored.value.length;
-    records.push([key, stored.record?.() ?? decodeKeyRecord(stored.value)]);
+    records.push([key, stored.record?.(isWithoutValues) ?? decode(stored.value)]);
   }
   return { records, next: null };
 }

@@ -1,6 +1,7 @@
 import { assertPresent } from '@skerry/base';
 import { intervalBytesMax } from '@skerry/api';
 import type { Machine } from '../machine.ts';
+import { QuietSpans } from '../quiet-spans.ts';
 import { nameFrom } from './change-log.ts';
 import { decodeChunk, type LoggedChange, type Version } from './chunk.ts';
 import { HistoryReader, TrimmedMeanwhile, type Steps } from './reader.ts';
@@ -16,6 +17,8 @@ export interface ReplayRequest {
   /** The page begins after this revision, which must not be older than the oldest one kept. */
   readonly after: number;
   readonly isWatched: (key: string) => boolean;
+  /** What other replays with the same `isWatched` have found. This one adds to it. */
+  readonly quiet: QuietSpans;
   /** False: the events have no `previous`, which then does not count toward their size. */
   readonly withPrevious: boolean;
   /** The page ends with the revision that reaches one of these. */
@@ -47,6 +50,12 @@ export function* replayPage(machine: Machine, request: ReplayRequest): Steps<Rep
   const reader = new HistoryReader(machine);
   const page = new PendingPage(machine, request);
   const revision = yield* page.gather();
+  let quietAfter = request.after;
+  for (const { change } of page.events) {
+    request.quiet.add(quietAfter, change.revision - 1);
+    quietAfter = change.revision;
+  }
+  request.quiet.add(quietAfter, revision);
   yield* page.lookAhead(yield* page.readCurrent(reader));
   const events: RevisionEvent[] = [];
   let bytes = 0;
@@ -69,6 +78,7 @@ export function* replayAll(machine: Machine, revision: number): Generator<Revisi
     const steps = replayPage(machine, {
       after,
       isWatched: machine.owns,
+      quiet: new QuietSpans(),
       withPrevious: true,
       room: { events: 50, bytes: 64 * 1_024 },
     });
@@ -102,7 +112,7 @@ class PendingPage {
   constructor(machine: Machine, request: ReplayRequest) {
     this.#machine = machine;
     this.#request = request;
-    this.#changes = changesAfter(machine, request.after);
+    this.#changes = changesAfter(machine, request.after, request.quiet);
   }
 
   /** Collects the page's changes, and returns the last revision that it covers. */
@@ -172,16 +182,29 @@ function detached(version: Version | null): Version | null {
   return version?.value == null ? version : { ...version, value: version.value.slice() };
 }
 
-/** The state machine may continue between any two changes. Every Raft entry stores whole revisions. */
-function* changesAfter({ values }: Machine, revision: number): Generator<LoggedChange, void, undefined> {
+/** The state machine may continue between any two changes. Every Raft entry stores whole revisions. Changes in `quiet` may be left out. */
+export function* changesAfter(
+  { values }: Machine,
+  revision: number,
+  quiet?: QuietSpans,
+): Generator<LoggedChange, void, undefined> {
   const { log, facts } = values.history;
-  let name = log.chunkBefore(nameFrom(revision + 1))?.name.slice(0, 12) ?? nameFrom(facts.firstStored);
+  const nameBefore = (position: number): string =>
+    log.chunkBefore(nameFrom(position + 1))?.name.slice(0, 12) ?? nameFrom(facts.firstStored);
+  let after = quiet?.skip(revision) ?? revision;
+  let name = nameBefore(after);
   for (;;) {
     if (revision < facts.oldestRevision) throw new TrimmedMeanwhile();
     const [next] = log.chunksAfter(name);
     if (next === undefined) return;
     name = next.name;
-    for (const change of decodeChunk(next.bytes).changes) if (change.revision > revision) yield change;
+    const { changes, lastRevision } = decodeChunk(next.bytes);
+    for (const change of changes) if (change.revision > after) yield change;
+    // The next chunk can continue the last revision, so that revision must be quiet too.
+    const quietUntil = quiet?.skip(lastRevision - 1) ?? 0;
+    if (quietUntil <= Math.max(after, lastRevision)) continue;
+    after = quietUntil;
+    name = nameBefore(after);
   }
 }
 

@@ -29,13 +29,18 @@ export class Selector {
     return this.#entries.length;
   }
 
-  /** Takes the keys in ascending order. */
+  /** More keys have matched than the limit admits. If the keys came in the order of the selection, no further one is returned. */
+  get isFull(): boolean {
+    return this.#matches > this.#limit;
+  }
+
+  /** Takes the keys in ascending order, unless the selection is in descending order of keys. */
   add(state: KeyState): void {
     const { countOnly, keysOnly, sortBy } = this.#selection;
     this.#count++;
     if (countOnly === true || !matches(state, this.#selection)) return;
     if (++this.#matches > this.#limit && this.#isInKeyOrder) return;
-    const entry = keysOnly === true && sortBy !== 'value' ? withoutValue(state) : state;
+    const entry = keysOnly === true && sortBy !== 'value' && state.value !== null ? withoutValue(state) : state;
     this.#entries.push(entry);
     this.bytes += stateBytes(entry);
     const surplus = this.#entries.length - this.#limit;

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import { isTombstone, type Value } from '@skerry/crdt';
 import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
-import { decodeKeyRecord, type KeyRecord } from './key-record.ts';
+import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from './key-record.ts';
 
 /** Fewer tombstones in a row are cheaper to read than to skip. */
 const tombstonesMin = 32;
@@ -15,10 +15,13 @@ interface Range {
   readonly usedAt: number;
 }
 
-/** A key's record that is decoded only if the reader has time for it. */
+/**
+ * A key's record that is decoded only if the reader has time for it. With `isBorrowed`, its values are not copied, and their bytes must not
+ * be read after the scan has moved on.
+ */
 export interface ScannedRecord extends StorageRecord {
-  readonly decode: () => Value;
-  readonly record: () => KeyRecord;
+  readonly decode: (isBorrowed?: boolean) => Value;
+  readonly record: (isBorrowed?: boolean) => KeyRecord;
 }
 
 /**
@@ -62,12 +65,12 @@ export class DeletedRanges {
         const end = isInReach ? known.from : to;
         for (const { key, value } of compareText(position, end) < 0 ? read({ from: position, to: end }) : []) {
           const seen = { isDeleted: false };
-          const record = (): KeyRecord => {
-            const decoded = decodeKeyRecord(value);
+          const record = (isBorrowed = false): KeyRecord => {
+            const decoded = isBorrowed ? viewKeyRecord(value) : decodeKeyRecord(value);
             seen.isDeleted = isTombstone(decoded.value);
             return decoded;
           };
-          yield { key, value, record, decode: () => record().value };
+          yield { key, value, record, decode: (isBorrowed) => record(isBorrowed).value };
           position = `${key}\0`;
           if (seen.isDeleted) count++;
           else {

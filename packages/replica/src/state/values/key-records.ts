@@ -7,6 +7,8 @@ import { bytesToDecode, encodeKeyRecord, viewKeyRecord, writeKeyRecord, type Key
 /** The records of the keys of one partition. The store caches registers, and values of the other types are cached here, decoded. */
 export class KeyRecords {
   readonly deleted: DeletedRanges = new DeletedRanges();
+  /** Is called for every record that is written or deleted. */
+  onChange: ((key: string) => void) | null = null;
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #owns: (key: string) => boolean;
@@ -50,6 +52,7 @@ export class KeyRecords {
   put(key: string, record: KeyRecord): void {
     const name = this.#nameOf(key);
     this.#isAbsent = false;
+    this.onChange?.(key);
     this.deleted.written(name, record.value);
     if (!isLoneRegister(record)) return this.#putTyped(key, record);
     this.#decoded.delete(key);
@@ -57,6 +60,7 @@ export class KeyRecords {
   }
 
   delete(key: string): void {
+    this.onChange?.(key);
     this.#decoded.delete(key);
     this.#store.deferDelete(this.#nameOf(key));
   }
