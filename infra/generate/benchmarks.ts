@@ -1,5 +1,6 @@
 import type { Allocation } from '../../test/bench/experiments/allocation.ts';
 import type { Elections } from '../../test/bench/experiments/election.ts';
+import { pagingFigures, pagingReport, pagingTable, type PagingData } from '../../test/bench/experiments/paging.ts';
 import type { Ramp } from '../../test/bench/experiments/ramp.ts';
 import type { Guarded } from '../../test/bench/experiments/secure.ts';
 import type { Start } from '../../test/bench/experiments/start.ts';
@@ -7,10 +8,13 @@ import {
   bound,
   measuredText,
   withBaselineVersion,
+  withCurrentTargets,
   type Figure,
   type FigureId,
   type Verdict,
 } from '../../test/bench/figures.ts';
+import type { FleetData } from '../../test/bench/fleet/measure.ts';
+import { fleetFigures, fleetReport, fleetTable, legendOf, workloadOf } from '../../test/bench/fleet/report.ts';
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
 import { pageOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
@@ -24,65 +28,111 @@ const directory = 'docs/benchmarks';
 type Saved<Data = unknown> = Circumstances & { readonly systems: readonly SystemDescription[] } & Data;
 
 /** Targets that repeated runs miss, so that one good run does not count as meeting them. `docs/performance.md` has the other runs. */
-const unreliableTargets: ReadonlySet<FigureId> = new Set(['ramp-success']);
+const unreliableTargets: ReadonlySet<string> = new Set(['ramp-success']);
 
 type PublishedVerdict = Verdict | 'unreliable';
 
-function publishedVerdictOf({ id, verdict }: Figure): PublishedVerdict {
+function publishedVerdictOf({ id, verdict }: Figure<string>): PublishedVerdict {
   return unreliableTargets.has(id) && (verdict === 'aim' || verdict === 'reach') ? 'unreliable' : verdict;
+}
+
+/** The runs that the README and the performance page quote. A run that was never saved is null. */
+interface Published {
+  readonly fleet: Saved<FleetData> | null;
+  readonly paging: Saved<PagingData> | null;
+  readonly quick: Saved<reports.FiguresData>;
+  /** Of all three runs. */
+  readonly figures: readonly Figure<string>[];
+}
+
+function loadPublished(files: Files): Published {
+  const optional = (name: string): Saved | null =>
+    files.read(`${directory}/${name}.json`) === null ? null : load(files, name);
+  const fleet = optional('fleet') as Published['fleet'];
+  const paging = optional('paging') as Published['paging'];
+  const quick = loadFigures(files);
+  const figures = [
+    ...(fleet === null ? [] : withBaselineVersion(fleetFigures(fleet), fleet.systems)),
+    ...(paging === null ? [] : pagingFigures(paging)),
+    ...quick.figures,
+  ];
+  return { fleet, paging, quick, figures };
+}
+
+const fleetHeadline = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs', 'idleCpuPercent'] as const;
+
+function fleetSection(fleet: Saved<FleetData>, shown: Parameters<typeof fleetTable>[1]): string[] {
+  return [`${workloadOf(fleet)} ${legendOf(fleet)}`, fleetTable(fleet, shown), provenanceOf(fleet)];
 }
 
 /** The README's headline figures: those that a reader who compares stores looks for first, whether good or bad. */
 export function headlineFigures(files: Files): string {
-  const saved = loadFigures(files);
-  const ratio = (id: FigureId): string => {
-    const value = saved.figures.find((figure) => figure.id === id)?.value ?? null;
-    return value === null ? 'not measured against' : `${Number(value.toFixed(2))}×`;
-  };
-  const count = (verdict: PublishedVerdict): number =>
-    saved.figures.filter((figure) => publishedVerdictOf(figure) === verdict).length;
+  const { fleet, quick, figures } = loadPublished(files);
+  const ratios = (...parts: readonly (readonly [id: FigureId, peer: string])[]): string =>
+    parts
+      .flatMap(([id, peer]) => {
+        const value = quick.figures.find((figure) => figure.id === id)?.value ?? null;
+        return value === null ? [] : [`${Number(value.toFixed(2))}× ${peer}`];
+      })
+      .join(', ') || 'not measured';
+  const verdicts = figures.filter(({ reach }) => reach !== null).map(publishedVerdictOf);
+  const count = (wanted: PublishedVerdict): number => verdicts.filter((verdict) => verdict === wanted).length;
   const unreliable = count('unreliable') === 0 ? '' : `, and meets ${count('unreliable')} more only in some runs`;
+  const measured = verdicts.length - count('not measured');
+  const throughput = [
+    `- Consistent writes: ${ratios(['set-vs-etcd', 'etcd'], ['set-vs-nats-always', 'NATS KV with fsync'])}. Through the etcd port: ${ratios(['etcd-port-set-vs-etcd', 'etcd'])}.`,
+    `- Consistent reads: ${ratios(['get-vs-etcd', 'etcd'])}. Through the etcd port: ${ratios(['etcd-port-get-vs-etcd', 'etcd'])}.`,
+    `- Quorum-less writes: ${ratios(['weak-set-vs-redis-always', 'Redis with fsync'])}. Local reads: ${ratios(['local-get-vs-redis', 'Redis'])}.`,
+  ];
   return [
-    `- Consistent write throughput (higher is better): ${ratio('set-vs-etcd')} etcd, ${ratio('set-vs-nats-always')} NATS KV with fsync.`,
-    `- Consistent read throughput (higher is better): ${ratio('get-vs-etcd')} etcd.`,
-    `- Quorum-less write throughput (higher is better): ${ratio('weak-set-vs-redis-always')} Redis with fsync.`,
-    `- Local read throughput (higher is better): ${ratio('local-get-vs-redis')} Redis.`,
-    `- Median latency of sequential writes (lower is better): ${ratio('single-set-latency-vs-etcd')} etcd.`,
-    '',
-    reports.methodOf(saved),
-    `Skerry misses ${count('missed')} of its ${saved.figures.length} benchmark targets${unreliable}; [Performance](docs/performance.md) names them.`,
-    '',
-    provenanceOf(saved),
-  ].join('\n');
-}
-
-/** The figures of the performance page, grouped by whether they meet their targets. */
-export function targetLists(files: Files): string {
-  const saved = loadFigures(files);
-  const list = (title: string, ...verdicts: readonly PublishedVerdict[]): string[] => {
-    const lines = saved.figures
-      .filter((figure) => verdicts.includes(publishedVerdictOf(figure)))
-      .map((figure) => {
-        const result = figure.value === null ? figure.note : measuredText(figure);
-        return `- ${figure.label}: ${result}; target ${bound(figure, figure.reach)}`;
-      });
-    return lines.length === 0 ? [] : [title, lines.join('\n')];
-  };
-  return [
-    `${reports.methodOf(saved)}\nQuartiles are in parentheses.`,
-    ...list('Targets met:', 'aim', 'reach'),
-    ...list('Targets met only in some runs:', 'unreliable'),
-    ...list('Targets missed:', 'missed'),
-    ...list('Not measured:', 'not measured'),
-    provenanceOf(saved),
+    ...(fleet === null ? [] : fleetSection(fleet, { rows: fleetHeadline, systems: ['skerry', 'skerry-etcd', 'etcd'] })),
+    'Throughput at saturation, through the native protocol unless stated otherwise (higher is better):',
+    throughput.join('\n'),
+    `Sequential writes have a median latency of ${ratios(['single-set-latency-vs-etcd', 'etcd'])} (lower is better).\n${reports.methodOf(quick)}`,
+    provenanceOf(quick),
+    `Skerry misses ${count('missed')} of ${measured} measured benchmark targets${unreliable}; [Performance](docs/performance.md) names them.`,
   ].join('\n\n');
 }
 
+/** The generated sections of the performance page: the fleet, the etcd API, and all figures grouped by their verdicts. */
+export function performanceSections(files: Files): string {
+  const { fleet, paging, quick, figures } = loadPublished(files);
+  const list = (title: string, ...verdicts: readonly PublishedVerdict[]): string[] => {
+    const lines = figures.filter((figure) => verdicts.includes(publishedVerdictOf(figure))).map(lineOf);
+    return lines.length === 0 ? [] : [title, lines.join('\n')];
+  };
+  const systems = ['skerry', 'skerry-etcd', 'etcd', 'nats-always'];
+  const rows = [...fleetHeadline, 'memoryKB', 'joinSeconds'] as const;
+  const details = 'The [fleet results](benchmarks/fleet.md) add each round, the stretch targets and any failures.';
+  return [
+    ...(fleet === null ? [] : ['## A fleet', ...fleetSection(fleet, { rows, systems }), details]),
+    '## The etcd API',
+    '[All figures](#all-figures) has the throughput of the etcd port and of the native protocol.',
+    ...(paging === null ? [] : [pagingTable(paging), provenanceOf(paging)]),
+    '## All figures',
+    `${reports.methodOf(quick)}\nQuartiles are in parentheses.`,
+    ...list('Targets met:', 'aim', 'reach'),
+    ...list('Targets met only in some runs:', 'unreliable'),
+    ...list('Targets missed:', 'missed'),
+    ...list('Without a target:', 'no target'),
+    ...list('Not measured:', 'not measured'),
+    provenanceOf(quick),
+  ].join('\n\n');
+}
+
+function lineOf(figure: Figure<string>): string {
+  const { label, value, note, reach, aim } = figure;
+  const stretch = aim === null ? '' : `; stretch target ${bound(figure, aim)}`;
+  const target = reach === null ? stretch : `; target ${bound(figure, reach)}`;
+  return `- ${label}: ${value === null ? note : measuredText(figure)}${target}`;
+}
+
 function provenanceOf(saved: Saved): string {
-  const { command, commit, startedAt, processor, cores, loadBefore } = saved;
+  const { command, commit, changed, startedAt, processor, cores, loadBefore } = saved;
   const hint = isBusy(saved) ? ` **A hint, not a result: the machine was busy (load ${loadBefore}).**` : '';
-  const version = saved.systems.find(({ id }) => id === 'skerry')?.version;
-  const build = version === undefined ? `commit ${commit}` : `Skerry ${version} (commit ${commit})`;
+  const version = saved.systems.find(({ id }) => id.startsWith('skerry'))?.version;
+  const code = `commit ${commit}${changed ? ', **with uncommitted changes**' : ''}`;
+  const build = version === undefined ? code : `Skerry ${version} (${code})`;
   return `Measured on ${startedAt.slice(0, 10)} with ${build} on ${cores} cores (\`${processor}\`): \`${command}\`.${hint}`;
 }
 
@@ -109,7 +159,7 @@ function load(files: Files, name: string): Saved {
 
 function loadFigures(files: Files): Saved<reports.FiguresData> {
   const saved = load(files, 'figures') as Saved<reports.FiguresData>;
-  return { ...saved, figures: withBaselineVersion(saved.figures, saved.systems) };
+  return { ...saved, figures: withBaselineVersion(withCurrentTargets(saved.figures), saved.systems) };
 }
 
 function reportOf(name: string, saved: Saved, files: Files): Results {
@@ -121,6 +171,10 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
   switch (name) {
     case 'figures':
       return reports.figuresReport(loadFigures(files), subtitleOf(saved));
+    case 'fleet':
+      return fleetReport(saved as Saved<FleetData>);
+    case 'paging':
+      return pagingReport(saved as Saved<PagingData>);
     case 'allocation':
       return reports.allocationReport((saved as Saved<{ allocations: Allocation[] }>).allocations);
     case 'ramp':

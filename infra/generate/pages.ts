@@ -1,4 +1,4 @@
-import { benchmarkPages, headlineFigures, targetLists } from './benchmarks.ts';
+import { benchmarkPages, headlineFigures, performanceSections } from './benchmarks.ts';
 import { describeErrors } from './errors.ts';
 import { writeHotCodecs } from './hot-codecs.ts';
 import { describeMetrics } from './metrics.ts';
@@ -15,7 +15,7 @@ export function pagesOf(files: Files): Page[] {
     { path: 'packages/protocol/src/hot-codecs.ts', render: writeHotCodecs },
     sectionOf('packages/protocol/README.md', describeLayouts),
     sectionOf('README.md', () => headlineFigures(files)),
-    sectionOf('docs/performance.md', () => targetLists(files)),
+    sectionOf('docs/performance.md', () => performanceSections(files)),
     ...benchmarkPages(files),
   ];
 }

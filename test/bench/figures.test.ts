@@ -9,10 +9,11 @@ describe('figuresOf', () => {
   });
 
   test.each([
-    ['set-vs-etcd', 5, 'aim'],
-    ['set-vs-etcd', 4.99, 'reach'],
-    ['set-vs-etcd', 3, 'reach'],
-    ['set-vs-etcd', 2.99, 'missed'],
+    ['get-vs-etcd', 20, 'aim'],
+    ['get-vs-etcd', 19.99, 'reach'],
+    ['get-vs-etcd', 8, 'reach'],
+    ['get-vs-etcd', 7.99, 'missed'],
+    ['set-vs-etcd', 0.1, 'no target'],
     ['single-set-latency-vs-etcd', 0.8, 'aim'],
     ['single-set-latency-vs-etcd', 0.81, 'reach'],
     ['single-set-latency-vs-etcd', 1.21, 'missed'],
@@ -34,10 +35,10 @@ describe('figureTable', () => {
   };
 
   test('shows reach, aim, the figure with its quartiles, and the verdict', () => {
-    const spread = { median: 6.123, q1: 5.5, q3: 7, min: 5, max: 7.5 };
+    const spread = { median: 26.123, q1: 25.5, q3: 27, min: 25, max: 27.5 };
     expect(
-      rowOf({ 'set-vs-etcd': { value: 6.123, spread, cold: 2 } }, 'set throughput, relative to etcd').slice(2, 7),
-    ).toEqual(['≥ 3×', '≥ 5×', '6.12× (5.5× to 7×)', 'stretch target met', '2×']);
+      rowOf({ 'get-vs-etcd': { value: 26.123, spread, cold: 2 } }, 'get throughput, relative to etcd').slice(2, 7),
+    ).toEqual(['≥ 8×', '≥ 20×', '26.12× (25.5× to 27×)', 'stretch target met', '2×']);
   });
 
   test('does not round a share up to all', () => {

@@ -1,24 +1,32 @@
 import { textTable } from './lib/table.ts';
 import type { Spread } from './lib/statistics.ts';
 
-/** What is wanted of the speed. */
-interface FigureKind {
+/** A figure and its targets. */
+export interface FigureKind {
   readonly label: string;
-  readonly reach: number;
+  /** The target, or null if the figure is only reported. */
+  readonly reach: number | null;
   /** The stretch target. It equals `reach` where there is none. */
-  readonly aim: number;
-  readonly unit: 'ratio' | 'share' | 'ms' | 's' | 'KB' | 'syncs' | 'MiB' | '% of a core';
+  readonly aim: number | null;
+  readonly unit: 'ratio' | 'share' | 'ms' | 's' | 'KB' | 'syncs' | 'count' | 'MiB' | '% of a core';
   readonly lowerIsBetter: boolean;
 }
 
 const higher = { unit: 'ratio', lowerIsBetter: false } as const;
+/** A configuration store is rarely saturated with writes, so that throughput has a target only relative to the previous release. */
+const noTarget = { reach: null, aim: null } as const;
 
 export const figureKinds = {
-  'set-vs-etcd': { label: 'consistent set throughput, relative to etcd', reach: 3, aim: 5, ...higher },
+  'set-vs-etcd': { label: 'consistent set throughput, relative to etcd', ...noTarget, ...higher },
+  'etcd-port-set-vs-etcd': { label: 'put throughput of the etcd port, relative to etcd', ...noTarget, ...higher },
+  'etcd-port-get-vs-etcd': {
+    label: 'linearizable get throughput of the etcd port, relative to etcd',
+    ...noTarget,
+    ...higher,
+  },
   'set-vs-nats-always': {
     label: 'consistent set throughput, relative to NATS KV with 3 replicas, both syncing',
-    reach: 1.2,
-    aim: 1.7,
+    ...noTarget,
     ...higher,
   },
   'get-vs-etcd': {
@@ -29,8 +37,7 @@ export const figureKinds = {
   },
   'weak-set-vs-redis-always': {
     label: 'quorum-less set throughput, relative to one Redis server with `appendfsync always`',
-    reach: 0.33,
-    aim: 0.5,
+    ...noTarget,
     ...higher,
   },
   'local-get-vs-redis': {
@@ -66,8 +73,7 @@ export const figureKinds = {
   },
   'set-vs-prototype': {
     label: 'consistent set throughput, relative to a minimal prototype in Node',
-    reach: 0.5,
-    aim: 0.7,
+    ...noTarget,
     ...higher,
   },
   'set-allocation': {
@@ -117,8 +123,14 @@ export const figureKinds = {
     aim: 0.9,
     ...higher,
   },
-  'region-p99': {
-    label: 'cross-region replication latency, p99 at half the saturation rate of three regions',
+  'two-regions-p50': {
+    label: 'median replication latency between two regions of one node, at 100 writes/s',
+    ...noTarget,
+    unit: 'ms',
+    lowerIsBetter: true,
+  },
+  'two-regions-p99': {
+    label: 'p99 replication latency between two regions of one node, at 100 writes/s',
     reach: 30,
     aim: 15,
     unit: 'ms',
@@ -143,6 +155,8 @@ export const figureKinds = {
 
 export type FigureId = keyof typeof figureKinds;
 
+const figureIds = Object.keys(figureKinds) as FigureId[];
+
 /** What a run found. `spread`: over its rounds; `note`: what a reader must know, above all why there is no value. */
 export interface Finding {
   readonly value: number | null;
@@ -155,8 +169,8 @@ export interface Finding {
 export type Findings = Partial<Record<FigureId, Finding>>;
 
 /** A line of `-o json`. */
-export interface Figure extends FigureKind {
-  readonly id: FigureId;
+export interface Figure<Id extends string = FigureId> extends FigureKind {
+  readonly id: Id;
   /** null: not measured; `note` says why. */
   readonly value: number | null;
   readonly min: number | null;
@@ -169,33 +183,44 @@ export interface Figure extends FigureKind {
   readonly note: string;
 }
 
-export type Verdict = 'aim' | 'reach' | 'missed' | 'not measured';
+export type Verdict = 'aim' | 'reach' | 'missed' | 'no target' | 'not measured';
 
 /** All figures in the order of the table, those that were not found too. */
 export function figuresOf(findings: Findings): Figure[] {
-  return (Object.keys(figureKinds) as FigureId[]).map((id) => {
+  return figureIds.map((id) => judged(id, figureKinds[id], findings[id] ?? { value: null, note: 'not requested' }));
+}
+
+export function judged<Id extends string>(id: Id, kind: FigureKind, finding: Finding): Figure<Id> {
+  const { value, spread, cold, note = '' } = finding;
+  return {
+    id,
+    ...kind,
+    value,
+    min: spread?.min ?? null,
+    max: spread?.max ?? null,
+    q1: spread?.q1 ?? null,
+    q3: spread?.q3 ?? null,
+    cold: cold ?? null,
+    verdict: verdictOf(kind, value),
+    note,
+  };
+}
+
+/** The figures of a saved run with the current labels and targets. Figures that no longer exist are dropped. */
+export function withCurrentTargets(saved: readonly Figure<string>[]): Figure[] {
+  return figureIds.map((id) => {
     const kind: FigureKind = figureKinds[id];
-    const { value, spread, cold, note = '' } = findings[id] ?? { value: null, note: 'not requested' };
-    return {
-      id,
-      ...kind,
-      value,
-      min: spread?.min ?? null,
-      max: spread?.max ?? null,
-      q1: spread?.q1 ?? null,
-      q3: spread?.q3 ?? null,
-      cold: cold ?? null,
-      verdict: verdictOf(kind, value),
-      note,
-    };
+    const figure =
+      saved.find((one) => one.id === id) ?? judged(id, kind, { value: null, note: 'not in the saved run' });
+    return { ...figure, ...kind, id, verdict: verdictOf(kind, figure.value) };
   });
 }
 
 /** Replaces "the previous release" in the labels with the version that a run measured, because the phrase changes meaning with each release. */
-export function withBaselineVersion(
-  figures: readonly Figure[],
+export function withBaselineVersion<Id extends string>(
+  figures: readonly Figure<Id>[],
   systems: readonly { readonly id: string; readonly version: string }[],
-): readonly Figure[] {
+): readonly Figure<Id>[] {
   const baseline = systems.find(({ id }) => id === 'baseline');
   if (baseline === undefined) return figures;
   return figures.map((figure) => ({
@@ -207,7 +232,8 @@ export function withBaselineVersion(
 function verdictOf({ reach, aim, lowerIsBetter }: FigureKind, value: number | null): Verdict {
   if (value === null) return 'not measured';
   const meets = (bound: number): boolean => (lowerIsBetter ? value <= bound : value >= bound);
-  if (aim !== reach && meets(aim)) return 'aim';
+  if (aim !== null && aim !== reach && meets(aim)) return 'aim';
+  if (reach === null) return 'no target';
   return meets(reach) ? 'reach' : 'missed';
 }
 
@@ -215,35 +241,43 @@ const verdictLabels: Readonly<Record<Verdict, string>> = {
   aim: 'stretch target met',
   reach: 'target met',
   missed: 'missed',
+  'no target': 'no target',
   'not measured': 'not measured',
 };
+
+const targetHeader = ['figure', 'target', 'stretch target', 'measured', 'result'];
+
+function targetCells(figure: Figure<string>): string[] {
+  const { label, reach, aim, verdict } = figure;
+  const stretch = aim === reach ? '' : bound(figure, aim);
+  return [label, bound(figure, reach), stretch, measuredText(figure), verdictLabels[verdict]];
+}
 
 /** Markdown. */
 export function figureTable(figures: readonly Figure[]): string {
   const rows = figures.map((figure) => {
-    const { label, cold, verdict, note } = figure;
-    return [
-      label,
-      bound(figure, figure.reach),
-      figure.aim === figure.reach ? '' : bound(figure, figure.aim),
-      measuredText(figure),
-      verdictLabels[verdict],
-      cold === null ? '' : shown(figure, cold),
-      note,
-    ];
+    const { cold, note } = figure;
+    return [...targetCells(figure), cold === null ? '' : shown(figure, cold), note];
   });
-  return textTable(['figure', 'target', 'stretch target', 'measured', 'result', 'before warm-up', 'notes'], rows);
+  return textTable([...targetHeader, 'before warm-up', 'notes'], rows);
+}
+
+/** The same for experiments without a warm-up. */
+export function targetTable(figures: readonly Figure<string>[]): string {
+  const rows = figures.map((figure) => [...targetCells(figure), figure.note]);
+  return textTable([...targetHeader, 'notes'], rows);
 }
 
 /** The value with its unit, and its quartiles if it has any. */
-export function measuredText(figure: Figure): string {
+export function measuredText(figure: Figure<string>): string {
   const { value, q1, q3 } = figure;
   if (value === null) return '–';
   return shown(figure, value) + (q1 === null || q3 === null ? '' : ` (${shown(figure, q1)} to ${shown(figure, q3)})`);
 }
 
-export function bound(figure: FigureKind, value: number): string {
-  const mark = value === 1 && figure.unit === 'share' ? '' : figure.lowerIsBetter ? '≤ ' : '≥ ';
+export function bound(figure: FigureKind, value: number | null): string {
+  if (value === null) return '';
+  const mark = value === 0 || (value === 1 && figure.unit === 'share') ? '' : figure.lowerIsBetter ? '≤ ' : '≥ ';
   return mark + shown(figure, value);
 }
 
@@ -258,6 +292,7 @@ function shown({ unit }: FigureKind, value: number): string {
     case 'KB':
       return `${Number(value.toFixed(1))} ${unit}`;
     case 'syncs':
+    case 'count':
       return `${Number(value.toFixed(2))}`;
     case 'MiB':
       return `${Math.round(value)} MiB`;

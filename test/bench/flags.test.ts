@@ -21,6 +21,13 @@ test('each mode has times of its own, and what is given wins', () => {
   expect(readFlags(['--full', '--long'])).toMatchObject({ seconds: 5, warmUpSeconds: 2, minutesMax: null });
   expect(readFlags(['--full', '--minutes', '5'])).toMatchObject({ minutesMax: 5 });
   expect(readFlags(['--experiment', 'flame'])).toMatchObject({ seconds: 5, only: ['skerry'] });
+  expect(readFlags(['--experiment', 'fleet', '--against', 'previous', '--json'])).toMatchObject({
+    only: null,
+    rounds: 3,
+    instances: 2_000,
+    json: true,
+  });
+  expect(readFlags(['--experiment', 'paging'])).toMatchObject({ keys: [20_000], pageSize: 500 });
   expect(readFlags(['--experiment', 'ramp'])).toMatchObject({ seconds: 30, only: ['skerry', 'etcd'] });
   expect(readFlags(['--quick', '--seconds', '1', '--part', 'size'])).toMatchObject({ seconds: 1, parts: ['size'] });
 });

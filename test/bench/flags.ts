@@ -5,12 +5,18 @@ import { workloadNames, workloads, type WorkloadName } from './lib/workloads.ts'
 
 export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [--workload set,get,…] [options]
 
-  --quick               measure the main figures within ten minutes, beside the previous release; accepts --only,
+  --experiment fleet    let --instances (2000) load and watch a prefix, --starting (200) at a time, and deliver --writes
+                        (40) to them; measures skerry, skerry-etcd (its etcd port), etcd and nats-always, --rounds times;
+                        --against adds a baseline; --profile writes a profile for each round, process and phase
+  --experiment paging   time etcd ranges of --keys (20000) with and without a limit, and page through three times as
+                        many keys with --page-size (500); accepts --nodes, --rounds and --against
+  --quick               measure the main figures within twelve minutes, beside the previous release; accepts --only,
                         --against, --rounds, --seconds and --ramp-seconds
   --part NAMES          with --quick: peers (other systems), ramp, allocation, size (and idle CPU), regions, restart;
                         default all
   --against DIR         compare this checkout with the built checkout in DIR, or with the last release if DIR is
-                        "previous", in under a minute; defaults to --workload set,weak-set,local-get
+                        "previous", in under a minute; defaults to --workload set,weak-set,local-get, which fail
+                        below 0.9 times the baseline, also with --quick
   --experiment allocation
                         measure the heap allocated per call by the client and all nodes, for --workload (set);
                         --top N lists the N functions that allocate most; accepts --against
@@ -30,7 +36,8 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         accepts --in-flight and --value
   --experiment history  measure the overhead of history by alternating between two regions, --rounds times
   --experiment scaling  measure the throughput of 3, 6 and 12 nodes in the simulator
-  --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks
+  --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks, which
+                        accepts only runs of committed code
   --only SYSTEMS        systems to measure; default all that are installed
   --workload NAMES      default set,get
   --in-flight N,…       concurrent calls; default 256
@@ -51,7 +58,7 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         use this executable instead of the installed one
   --prototype DIR       also measure the minimal store in DIR; --quick looks in ../shared/perf/ceiling
   --install-peers       install missing systems first (apt-get, as root); Debian's versions are old
-  -o json|table         output format; default table
+  -o json|table         output format; default table; --json is the same as -o json
   --list                list the workloads and the installed systems
 
 etcd and NATS are measured through their Go clients. Without Go, their Node clients are used, which flatters Skerry.
@@ -60,7 +67,18 @@ Workloads:
 ${workloadNames.map((name) => `  ${name.padEnd(12)} ${workloads[name].summary}`).join('\n')}
 `;
 
-const experiments = ['allocation', 'ramp', 'election', 'flame', 'start', 'secure', 'history', 'scaling'] as const;
+const experiments = [
+  'fleet',
+  'paging',
+  'allocation',
+  'ramp',
+  'election',
+  'flame',
+  'start',
+  'secure',
+  'history',
+  'scaling',
+] as const;
 
 const usual = { rounds: 3, seconds: 5, warmUpSeconds: 2, primeSeconds: 4, rampSeconds: 30 };
 export const quickTimes = { rounds: 5, seconds: 1.5, warmUpSeconds: 0.2, primeSeconds: 9, rampSeconds: 5 };
@@ -108,6 +126,10 @@ export interface Flags {
   /** null: no limit. */
   readonly minutesMax: number | null;
   readonly rampSeconds: number;
+  readonly instances: number;
+  readonly starting: number;
+  readonly writes: number;
+  readonly pageSize: number;
   readonly trials: number;
   readonly realTrials: number;
   readonly save: string | null;
@@ -131,7 +153,11 @@ const options = {
   workload: { type: 'string' },
   'in-flight': { type: 'string', default: '256' },
   value: { type: 'string', default: '256' },
-  keys: { type: 'string', default: '10000' },
+  keys: { type: 'string' },
+  instances: { type: 'string', default: '2000' },
+  starting: { type: 'string', default: '200' },
+  writes: { type: 'string', default: '40' },
+  'page-size': { type: 'string', default: '500' },
   distribution: { type: 'string', default: 'uniform' },
   nodes: { type: 'string', default: '3' },
   rounds: { type: 'string' },
@@ -151,6 +177,7 @@ const options = {
   'redis-server': { type: 'string' },
   'install-peers': { type: 'boolean', default: false },
   output: { type: 'string', short: 'o', default: 'table' },
+  json: { type: 'boolean', default: false },
   list: { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h', default: false },
 } as const;
@@ -180,6 +207,7 @@ export function readFlags(args: readonly string[]): Flags {
     warmUpSeconds: secondsOf('--warm-up', values['warm-up'] ?? String(times.warmUpSeconds)),
     primeSeconds: secondsOf('--prime', values.prime ?? String(times.primeSeconds)),
     rampSeconds: countOf('--ramp-seconds', values['ramp-seconds'] ?? String(times.rampSeconds)),
+    ...fleetFlagsOf(values),
     trials: countOf('--trials', values.trials),
     realTrials: secondsOf('--real-trials', values['real-trials']),
     save: values.save ?? null,
@@ -187,7 +215,7 @@ export function readFlags(args: readonly string[]): Flags {
     workloads: listOf(values.workload ?? workload).map((name) => oneOf('--workload', name, workloadNames)),
     inFlight: listOf(values['in-flight']).map((text) => countOf('--in-flight', text)),
     valueBytes: listOf(values.value).map((text) => countOf('--value', text)),
-    keys: listOf(values.keys).map((text) => countOf('--keys', text)),
+    keys: listOf(values.keys ?? (experiment === 'paging' ? '20000' : '10000')).map((text) => countOf('--keys', text)),
     distributions: listOf(values.distribution).map((name) =>
       oneOf('--distribution', name, ['uniform', 'zipf'] as const),
     ),
@@ -204,9 +232,20 @@ export function readFlags(args: readonly string[]): Flags {
     installPeers: values['install-peers'],
     quick: values.quick,
     full: values.full,
-    json: values.output === 'json',
+    json: values.json || values.output === 'json',
     list: values.list,
     help: values.help,
+  };
+}
+
+function fleetFlagsOf(
+  values: Readonly<Record<'instances' | 'starting' | 'writes' | 'page-size', string>>,
+): Pick<Flags, 'instances' | 'starting' | 'writes' | 'pageSize'> {
+  return {
+    instances: countOf('--instances', values.instances),
+    starting: countOf('--starting', values.starting),
+    writes: countOf('--writes', values.writes),
+    pageSize: countOf('--page-size', values['page-size']),
   };
 }
 
@@ -227,6 +266,7 @@ function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['ex
 
 /** null: all. */
 function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['experiment']): string[] | null {
+  if (experiment === 'fleet' || experiment === 'paging') return null;
   if (against !== undefined && !quick && !full) return ['skerry', 'baseline'];
   if (experiment === 'ramp') return ['skerry', 'etcd'];
   return experiment === null ? null : ['skerry'];

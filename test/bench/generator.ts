@@ -1,4 +1,7 @@
 import { performance } from 'node:perf_hooks';
+import type { RangeOrder } from './experiments/paging.ts';
+import { Instances } from './fleet/instances.ts';
+import type { FleetOrder } from './fleet/orders.ts';
 import { keyOf } from './lib/keys.ts';
 import { closedLoop, openLoops, withOpenMax, type Call, type LoadResult } from './lib/load.ts';
 import { callOf, valuesOf, type WorkloadName, type WorkloadOptions } from './lib/workloads.ts';
@@ -8,11 +11,20 @@ import type { Session, Target } from './sessions/session.ts';
 /** What a generator is told, one at a time. */
 export type Order =
   | { readonly order: 'open'; readonly target: Target }
-  | ({ readonly order: 'fill'; readonly keys: number; readonly valueBytes: number; readonly seed: number } & FillPace)
+  | FillOrder
   | { readonly order: 'run'; readonly run: Run }
-  | { readonly order: 'close' };
+  | { readonly order: 'close' }
+  | Query;
 
-interface FillPace {
+/** An order that ends with an `outcome`. */
+export type Query = FleetOrder | RangeOrder;
+
+interface FillOrder {
+  readonly order: 'fill';
+  readonly prefix: string;
+  readonly keys: number;
+  readonly valueBytes: number;
+  readonly seed: number;
   readonly batch: number;
   readonly inFlight: number;
 }
@@ -31,10 +43,11 @@ export interface Step {
   readonly durationMs: number;
 }
 
-/** What a generator says. Edges come while a run goes on; each order ends with `done` or `failed`. */
+/** What a generator says. Edges come while a run goes on; each order ends with `done`, `outcome` or `failed`. */
 export type Report =
   | { readonly report: 'edge'; readonly edge: 'open' | 'close' }
   | { readonly report: 'done'; readonly result: readonly GeneratorResult[] | null }
+  | { readonly report: 'outcome'; readonly outcome: unknown }
   | { readonly report: 'failed'; readonly why: string };
 
 export interface GeneratorResult extends LoadResult {
@@ -45,11 +58,11 @@ export interface GeneratorResult extends LoadResult {
 }
 
 let sessions: Session[] = [];
+const instances = new Instances();
 
 process.on('message', (order: Order) => {
-  obey(order).then(
-    (result) => say({ report: 'done', result }),
-    (error: unknown) => say({ report: 'failed', why: error instanceof Error ? (error.stack ?? '') : String(error) }),
+  respond(order).then(say, (error: unknown) =>
+    say({ report: 'failed', why: error instanceof Error ? (error.stack ?? '') : String(error) }),
   );
 });
 // Whoever started this process is gone.
@@ -60,7 +73,18 @@ function say(report: Report): void {
   if (process.connected) process.send?.(report);
 }
 
-async function obey(order: Order): Promise<GeneratorResult[] | null> {
+async function respond(order: Order): Promise<Report> {
+  if (order.order === 'join' && order.target.client === 'skerry') {
+    const joiner = await (await import('./fleet/native.ts')).nativeJoiner(order.target, order.fleet.prefix);
+    return { report: 'outcome', outcome: await instances.join(order.fleet, joiner) };
+  }
+  if (order.order === 'publish')
+    return { report: 'outcome', outcome: await instances.publish(order.fleet, (sessions[0] as Session).set) };
+  if (order.order === 'join' || order.order === 'range') throw new Error('this system needs the Go load generator');
+  return { report: 'done', result: await obey(order) };
+}
+
+async function obey(order: Exclude<Order, Query>): Promise<GeneratorResult[] | null> {
   switch (order.order) {
     case 'open': {
       const { target } = order;
@@ -79,7 +103,7 @@ async function obey(order: Order): Promise<GeneratorResult[] | null> {
   }
 }
 
-async function fill(order: Extract<Order, { order: 'fill' }>): Promise<void> {
+async function fill(order: FillOrder): Promise<void> {
   const { keys, batch, inFlight } = order;
   const values = valuesOf(order);
   const session = sessions[0] as Session;
@@ -89,7 +113,7 @@ async function fill(order: Extract<Order, { order: 'fill' }>): Promise<void> {
       const from = next;
       next = Math.min(keys, next + batch);
       const entries = Array.from({ length: next - from }, (_, i): [string, string] => [
-        keyOf(from + i),
+        order.prefix + keyOf(from + i),
         values[(from + i) % values.length] as string,
       ]);
       await session.fill(entries);

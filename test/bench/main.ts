@@ -4,12 +4,11 @@ import { join, resolve } from 'node:path';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { readFlags, usage, type Flags } from './flags.ts';
 import { installPeers } from './lib/install-peers.ts';
-import { circumstances, isBusy, type Circumstances } from './lib/machine.ts';
+import { circumstances, isBusy, whyNotPublishable, type Circumstances } from './lib/machine.ts';
 import { repositoryRoot } from './lib/programs.ts';
 import { descriptionOf, pageOf, rounded, saveResults, subtitleOf } from './lib/results.ts';
 import { workloadNames, workloads } from './lib/workloads.ts';
-import { isCompared } from './quick/comparing.ts';
-import { runMode } from './run-mode.ts';
+import { isMeasuredIn, runMode } from './run-mode.ts';
 import { chosenSystems, installedSystems, type Installed } from './systems.ts';
 
 // The exit handlers kill the servers and remove their data, also after a signal or when a part was abandoned.
@@ -33,6 +32,8 @@ async function main(args: readonly string[]): Promise<number> {
   // Taken before the builds below, which raise the load average.
   const now = circumstances(args);
   try {
+    const obstacle = isPublished(flags) ? whyNotPublishable(now) : null;
+    if (obstacle !== null) throw new Error(`cannot save to docs/benchmarks: ${obstacle}`);
     if (flags.installPeers) installPeers(say);
     const installed = await installedSystems(flags, say);
     if (flags.list) {
@@ -43,32 +44,40 @@ async function main(args: readonly string[]): Promise<number> {
     if (flags.profile !== null) mkdirSync(flags.profile, { recursive: true });
     const folder = createTestDirectory('bench', flags.data ?? tmpdir());
     process.on('exit', () => removeTestDirectory(folder));
-    await measure(now, flags, { installed, folder });
-    return 0;
+    const problems = await measure(now, flags, { installed, folder });
+    for (const problem of problems) say(`FAILED: ${problem}`);
+    return problems.length === 0 ? 0 : 1;
   } catch (error) {
     process.stderr.write(`${(error as Error).message}\n`);
     return 1;
   }
 }
 
+function isPublished({ save }: Flags): boolean {
+  return save !== null && resolve(save) === join(repositoryRoot, 'docs', 'benchmarks');
+}
+
+/** Resolves to the problems of all results. */
 async function measure(
   now: Circumstances,
   flags: Flags,
   { installed, folder }: { readonly installed: Installed; readonly folder: string },
-): Promise<void> {
+): Promise<string[]> {
   if (isBusy(now)) say(`The machine is busy (load average ${now.loadBefore}), so the results will be unreliable.`);
-  const systems = chosenSystems(installed, flags.only).filter(({ id }) => !flags.quick || isCompared(id));
+  const systems = chosenSystems(installed, flags.only).filter(({ id }) => isMeasuredIn(flags, id));
   const described = systems.map(descriptionOf);
   const subtitle = subtitleOf(now);
+  const problems: string[] = [];
   for await (const results of runMode(flags, { systems, folder, subtitle, say })) {
     const files = flags.save === null ? [] : saveResults(flags.save, results, now, described);
     if (results.isPartial === true) continue;
+    problems.push(...(results.problems ?? []));
     if (flags.json) print(JSON.stringify({ ...now, systems: described, ...results.data }, rounded));
     else print(pageOf({ ...results, plots: {} }, now, described));
     for (const file of files) say(`wrote ${file}`);
   }
-  if (flags.save !== null && resolve(flags.save) === join(repositoryRoot, 'docs', 'benchmarks'))
-    say('To update the README from these results, run: npm run generate');
+  if (isPublished(flags)) say('To update the README from these results, run: npm run generate');
+  return problems;
 }
 
 function list({ systems, missing }: Installed): void {

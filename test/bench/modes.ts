@@ -2,6 +2,7 @@ import type { SystemUnderTest } from './clusters/cluster.ts';
 import { measureAllocations, type Allocation } from './experiments/allocation.ts';
 import { measureElections } from './experiments/election.ts';
 import { measureFlames } from './experiments/flame.ts';
+import { measurePaging, pagingReport } from './experiments/paging.ts';
 import { measureRamp, withFiveNodes, type Ramp } from './experiments/ramp.ts';
 import { repositoryRoot } from './lib/programs.ts';
 import { historyLine, measureHistory } from './experiments/history.ts';
@@ -9,7 +10,10 @@ import { measureSecure } from './experiments/secure.ts';
 import { measureStarts } from './experiments/start.ts';
 import { figuresOf } from './figures.ts';
 import type { Flags } from './flags.ts';
+import { measureFleet } from './fleet/measure.ts';
+import { fleetReport } from './fleet/report.ts';
 import type { ClosedRun } from './generator.ts';
+import { guardedFigures, regressionsOf } from './guard.ts';
 import { descriptionOf, type Results } from './lib/results.ts';
 import type { WorkloadName } from './lib/workloads.ts';
 import { measureMatrix, type Gate } from './matrix.ts';
@@ -26,8 +30,8 @@ export interface ModeContext {
   readonly say: (line: string) => void;
 }
 
-/** `--quick` ends within ten minutes of the start of this process. Flags that lengthen the run lift the limit. */
-const quickDeadlineMs = 580_000;
+/** `--quick` ends within twelve minutes of the start of this process. Flags that lengthen the run lift the limit. */
+const quickDeadlineMs = 700_000;
 
 /** Yields the figures after each part, so that an interrupted run has saved what it measured. */
 export async function* quick(flags: Flags, context: ModeContext): AsyncGenerator<Results, void, undefined> {
@@ -50,7 +54,7 @@ export async function* quick(flags: Flags, context: ModeContext): AsyncGenerator
     // `etcdOwnLoad` is always null, and remains for programs that read the JSON output.
     const data = { figures: figuresOf(findings), method: { rounds, seconds }, etcdOwnLoad: null, series, ramps };
     const report = reports.figuresReport({ ...data, systems: systems.map(descriptionOf) }, subtitle);
-    yield { ...report, data, isPartial: --partsLeft > 0 };
+    yield { ...report, data, isPartial: --partsLeft > 0, problems: regressionsOf(data.figures) };
   }
 }
 
@@ -61,7 +65,24 @@ export async function matrix(
   { name, gate = null }: { readonly name: string; readonly gate?: Gate | null },
 ): Promise<Results> {
   const { results, leftOut } = await measureMatrix(systems, { ...flags, folder: `${folder}/${name}` }, { say, gate });
-  return reports.loadsReport(name, { results, leftOut }, systems);
+  const problems = regressionsOf(guardedFigures(results));
+  return { ...reports.loadsReport(name, { results, leftOut }, systems), problems };
+}
+
+export async function fleet(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {
+  requireGo(systems.filter(({ runsOnNode }) => runsOnNode !== true));
+  return fleetReport(await measureFleet(systems, { ...flags, folder, say }));
+}
+
+export async function paging(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {
+  if (systems.length === 0) throw new Error('--experiment paging needs Go, and skerry-etcd or etcd in --only');
+  requireGo(systems);
+  return pagingReport(await measurePaging(systems, { ...flags, keys: flags.keys[0] as number, folder, say }));
+}
+
+function requireGo(systems: readonly SystemUnderTest[]): void {
+  const other = systems.find(({ goGenerator }) => goGenerator === undefined);
+  if (other !== undefined) throw new Error(`this experiment needs a Go client, and ${other.id} has none here`);
 }
 
 export async function allocation(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {

@@ -27,7 +27,7 @@ export function figuresReport(data: FiguresData, subtitle: string): Results {
   const { figures, series, ramps } = data;
   const page = [
     methodOf(data),
-    'Higher is better where the target has ≥, and lower is better where it has ≤. Quartiles are in parentheses.',
+    'Higher is better for throughput and goodput, and lower for all other figures. Quartiles are in parentheses.',
     figureTable(withBaselineVersion(figures, data.systems)),
     ...(Object.keys(series).length === 0 ? [] : ['## Rates and CPU time', seriesTable(series)]),
     ...(ramps.length === 0 ? [] : ['## Load ramp on five nodes', rampTable(ramps)]),

@@ -5,8 +5,10 @@ import {
   allocation,
   election,
   flames,
+  fleet,
   history,
   matrix,
+  paging,
   quick,
   ramp,
   scaling,
@@ -14,10 +16,24 @@ import {
   start,
   type ModeContext,
 } from './modes.ts';
+import { isCompared } from './quick/comparing.ts';
+
+const fleetSystems = ['skerry', 'skerry-etcd', 'baseline', 'etcd', 'nats-always'];
+const pagingSystems = ['skerry-etcd', 'baseline-etcd', 'etcd'];
+
+/** Whether the mode measures this system, which is installed and which `--only` allows. */
+export function isMeasuredIn({ quick: isQuick, experiment, only }: Flags, system: string): boolean {
+  if (isQuick) return isCompared(system);
+  if (experiment === 'paging') return pagingSystems.includes(system);
+  if (only !== null) return true;
+  return experiment === 'fleet' ? fleetSystems.includes(system) : !system.endsWith('-etcd');
+}
 
 /** What `npm run bench` does, by its flags; each result as soon as it is there. */
 export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerator<Results, void, undefined> {
   if (flags.full) yield* full(flags, context);
+  else if (flags.experiment === 'fleet') yield await fleet(flags, context);
+  else if (flags.experiment === 'paging') yield await paging(flags, context);
   else if (flags.experiment === 'allocation') yield await allocation(flags, context);
   else if (flags.experiment === 'ramp') yield await ramp(flags, context);
   else if (flags.experiment === 'election') yield await election(flags, context);

@@ -20,14 +20,21 @@ export interface Installed {
 /** This checkout, and the systems on this machine that it can be compared with. */
 export async function installedSystems(flags: Flags, say: (line: string) => void): Promise<Installed> {
   const { etcd: etcdPath, natsServer, redisServer } = flags;
-  const systems = [skerrySystem('skerry', repositoryRoot, flags.partitions)];
   const missing: string[] = [];
   const wants = (id: string): boolean => flags.only?.some((chosen) => chosen.startsWith(id)) ?? true;
+  const [etcds, natses] = [findPrograms('etcd', etcdPath), findPrograms('nats-server', natsServer)];
+  const needsGo =
+    (etcds.length > 0 && wants('etcd')) ||
+    (natses.length > 0 && wants('nats')) ||
+    ['skerry-etcd', 'baseline-etcd'].some(wants);
+  const goGenerator = needsGo ? goGeneratorOrNull(say) : null;
 
-  if (flags.against !== null) systems.push(await baselineSystem(flags.against, flags.partitions));
-  else if (flags.quick && wants('baseline')) {
+  const build = { partitions: flags.partitions, goGenerator };
+  const systems = systemsOfBuild('skerry', repositoryRoot, build);
+  if (flags.against !== null) systems.push(...(await baselineSystems(flags.against, build)));
+  else if ((flags.quick || flags.only !== null) && wants('baseline')) {
     try {
-      systems.push(await baselineSystem('previous', flags.partitions));
+      systems.push(...(await baselineSystems('previous', build)));
     } catch (error) {
       missing.push(`Skipping the previous release: ${(error as Error).message}`);
     }
@@ -38,9 +45,6 @@ export async function installedSystems(flags: Flags, say: (line: string) => void
   if (flags.prototype !== null && !hasPrototype) throw new Error(`--prototype ${prototype} contains no node.mjs`);
   if (hasPrototype && (flags.quick || flags.prototype !== null)) systems.push(prototypeSystem(resolve(prototype)));
 
-  const [etcds, natses] = [findPrograms('etcd', etcdPath), findPrograms('nats-server', natsServer)];
-  const needsGo = (etcds.length > 0 && wants('etcd')) || (natses.length > 0 && wants('nats'));
-  const goGenerator = needsGo ? goGeneratorOrNull(say) : null;
   const add = (system: SystemUnderTest, index: number): void => {
     const client = goGenerator === null ? 'Node client' : 'Go client, connected to the leader';
     const driven = { ...named(system, index), settings: `${system.settings}; ${client}` };
@@ -63,17 +67,29 @@ export async function installedSystems(flags: Flags, say: (line: string) => void
   return { systems, missing };
 }
 
+interface BuildOptions {
+  readonly partitions: number | null;
+  readonly goGenerator: string | null;
+}
+
+/** A checkout through its native protocol and, as `ID-etcd`, through its etcd port, which needs Go and one partition. */
+function systemsOfBuild(id: string, directory: string, { partitions, goGenerator }: BuildOptions): SystemUnderTest[] {
+  const native = skerrySystem(id, directory, { partitions });
+  if (goGenerator === null || (partitions ?? 1) > 1) return [native];
+  return [native, skerrySystem(`${id}-etcd`, directory, { partitions, goGenerator })];
+}
+
 /** `against` is the directory of a built checkout, or `previous` for the last release, which is built on first use. */
-async function baselineSystem(against: string, partitions: number | null): Promise<SystemUnderTest> {
-  const label = 'Skerry baseline';
-  if (against !== 'previous') return { ...skerrySystem('baseline', resolve(against), partitions), label };
-  const obstacle = whyNoBuilds(previousRelease);
+async function baselineSystems(against: string, options: BuildOptions): Promise<SystemUnderTest[]> {
+  const isRelease = against === 'previous';
+  const obstacle = isRelease ? whyNoBuilds(previousRelease) : null;
   if (obstacle !== null) throw new Error(obstacle);
-  return {
-    ...skerrySystem('baseline', await checkoutOf(previousRelease), partitions),
-    label,
-    version: previousRelease,
-  };
+  const directory = isRelease ? await checkoutOf(previousRelease) : resolve(against);
+  return systemsOfBuild('baseline', directory, options).map((system) => ({
+    ...system,
+    label: 'Skerry baseline',
+    version: isRelease ? previousRelease : system.version,
+  }));
 }
 
 function goGeneratorOrNull(say: (line: string) => void): string | null {
@@ -103,9 +119,8 @@ function leftOut(label: string, program: string, debianPackage: string): string 
 export function chosenSystems({ systems, missing }: Installed, only: readonly string[] | null): SystemUnderTest[] {
   if (only === null) return [...systems];
   return only.flatMap((id) => {
-    const found = systems.filter(
-      (system) => system.id === id || system.id.startsWith(`${id}-`) || system.id.startsWith(`${id}@`),
-    );
+    const exact = systems.filter((system) => system.id === id || system.id.startsWith(`${id}@`));
+    const found = exact.length > 0 ? exact : systems.filter((system) => system.id.startsWith(`${id}-`));
     if (found.length > 0) return found;
     const known = systems.map((system) => system.id).join(', ');
     throw new Error([`system ${id} is not available. Available systems: ${known}`, ...missing].join('\n'));

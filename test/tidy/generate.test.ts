@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { benchmarkPages, headlineFigures, targetLists } from '../../infra/generate/benchmarks.ts';
+import { benchmarkPages, headlineFigures, performanceSections } from '../../infra/generate/benchmarks.ts';
 import { generate, sectionEnd, sectionOf, sectionStart, type Files, type Page } from '../../infra/generate/page.ts';
 import { figuresOf } from '../bench/figures.ts';
+import { fleetDataOf } from '../bench/fleet/testing.ts';
 
 function filesOf(texts: Record<string, string>): Files {
   return {
@@ -47,6 +48,7 @@ describe('benchmark text', () => {
   const savedWith = (loadBefore: number, client = 'Go'): Files => {
     const figures = figuresOf({
       'set-vs-etcd': { value: 7, note: 'a note' },
+      'etcd-port-set-vs-etcd': { value: 3 },
       heap: { value: 900 },
       'set-vs-previous': { value: 2 },
       'ramp-success': { value: 0.92 },
@@ -68,26 +70,28 @@ describe('benchmark text', () => {
 
   test('in the README shows the command, and marks figures from a busy machine', () => {
     expect(headlineFigures(savedWith(0.1))).toContain('`npm run bench -- --quick`');
-    expect(headlineFigures(savedWith(0.1))).toContain('(higher is better): 7× etcd');
+    expect(headlineFigures(savedWith(0.1))).toContain('Consistent writes: 7× etcd. Through the etcd port: 3× etcd.');
     expect(headlineFigures(savedWith(0.1))).not.toContain('A hint');
     expect(headlineFigures(savedWith(3))).toContain('A hint, not a result');
   });
 
   test('says that the figures flatter Skerry if etcd was driven through Node', () => {
-    for (const text of [headlineFigures, targetLists]) {
+    for (const text of [headlineFigures, performanceSections]) {
       expect(text(savedWith(0.1, 'Node'))).toContain('flatter Skerry');
       expect(text(savedWith(0.1, 'Go'))).not.toContain('flatter');
     }
   });
 
   test('names each missed target with its value', () => {
-    expect(targetLists(savedWith(0.1))).toMatch(/Targets missed:\n\n- node memory.*: 900 MiB; target ≤ 200 MiB\n\n/);
+    expect(performanceSections(savedWith(0.1))).toMatch(
+      /Targets missed:\n\n- node memory.*: 900 MiB; target ≤ 200 MiB\n\n/,
+    );
     expect(headlineFigures(savedWith(0.1))).toContain('misses 1 of');
   });
 
   test('names the versions that the saved run compared', () => {
     const files = savedWith(0.1);
-    for (const text of [targetLists(files), benchmarkPages(files)[0]?.render(null)]) {
+    for (const text of [performanceSections(files), benchmarkPages(files)[0]?.render(null)]) {
       expect(text).toContain('consistent set throughput, relative to Skerry 1.7');
       expect(text).not.toContain('previous release');
     }
@@ -95,10 +99,31 @@ describe('benchmark text', () => {
   });
 
   test('does not list the overload target as met after one good run', () => {
-    const [met, rest] = targetLists(savedWith(0.1)).split('Targets met only in some runs:');
+    const [met, rest] = performanceSections(savedWith(0.1)).split('Targets met only in some runs:');
     expect(met).not.toContain('share of the peak');
     expect(rest).toContain('share of the peak: 92.00 %');
     expect(headlineFigures(savedWith(0.1))).toContain('meets 1 more only in some runs');
+  });
+
+  test('begins with the fleet figures of both APIs, counts their targets, and marks uncommitted code', () => {
+    const files = savedWith(0.1);
+    const fleet = fleetDataOf({ skerry: [{ eventCpuUs: 0.5 }], 'skerry-etcd': [{ eventCpuUs: 2 }], etcd: [{}] });
+    const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
+    files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, changed: true, ...fleet }));
+    for (const text of [headlineFigures(files), performanceSections(files)])
+      expect(text).toMatch(/^(## A fleet\n\n)?10 instances[^]*0\.5 \(0\.50×\) +\| 2 \(2\.00×\)[^]*uncommitted changes/);
+    expect(headlineFigures(files)).toContain('misses 2 of');
+  });
+
+  test('judges a saved run by the current targets', () => {
+    const files = savedWith(0.1);
+    const path = 'docs/benchmarks/figures.json';
+    const saved = JSON.parse(files.read(path) ?? '') as object;
+    const figures = [{ ...figuresOf({ 'set-vs-etcd': { value: 2 } })[0], reach: 3, verdict: 'missed' }];
+    files.write(path, JSON.stringify({ ...saved, figures }));
+    expect(performanceSections(files)).toContain(
+      'Without a target:\n\n- consistent set throughput, relative to etcd: 2×\n',
+    );
   });
 
   test('has one page for each saved run', () => {

@@ -15,6 +15,8 @@ export interface SystemUnderTest {
   readonly settings: string;
   /** The path of the Go load generator, if it drives this system instead of a Node client. */
   readonly goGenerator?: string;
+  /** The servers are Skerry nodes, which need a warm-up even if Go drives them, and can write CPU profiles. */
+  readonly runsOnNode?: boolean;
   readonly start: (options: StartOptions) => Promise<RunningCluster>;
 }
 

@@ -12,14 +12,20 @@ import { ServerProcess } from './server-process.ts';
 /** `always`: every message is synced before it is acknowledged. Default: once in two minutes. */
 export type NatsSync = 'default' | 'always';
 
+/** Each watch is a consumer, and current servers allow only 1,000 per stream by default. Older ones reject this setting. */
+const unlimitedConsumers = '  limits { default_max_consumers: -1 }\n';
+const syncAlways = '  sync_interval: always\n';
+
 export function natsSystem(program: string, version: string, sync: NatsSync): SystemUnderTest {
   const said = sync === 'always' ? 'sync_interval: always' : 'sync_interval: 2m (the default)';
+  const limits = acceptsOptions(program, unlimitedConsumers) ? unlimitedConsumers : '';
+  const options = (sync === 'always' ? syncAlways : '') + limits;
   return {
     id: `nats-${sync}`,
     label: `NATS KV, ${said}`,
     version,
     durability: sync === 'always' ? 'synced on a majority' : 'in memory, synced later',
-    settings: `JetStream on files, a replica on each server, history 1, ${said}`,
+    settings: `JetStream on files, a replica on each server, history 1, no limit on consumers, ${said}`,
     start: async ({ nodes: count, folder }) => {
       const ports = await freePorts(2 * count);
       const members = Array.from({ length: count }, (_, index) => ({
@@ -33,7 +39,7 @@ export function natsSystem(program: string, version: string, sync: NatsSync): Sy
         const cluster = count === 1 ? '' : clusterConfig(routePort, routes);
         writeFileSync(
           configFile,
-          `server_name: ${name}\nlisten: 127.0.0.1:${port}\n${jetstream(join(folder, name), sync)}${cluster}`,
+          `server_name: ${name}\nlisten: 127.0.0.1:${port}\n${jetstream(join(folder, name), options)}${cluster}`,
         );
         return new ServerProcess(name, program, ['-c', configFile], join(folder, `${name}.log`));
       });
@@ -53,18 +59,22 @@ export function natsSystem(program: string, version: string, sync: NatsSync): Sy
 
 /** `sync_interval: always` came with 2.10; an older server refuses the word. */
 export function knowsSyncAlways(program: string): boolean {
+  return acceptsOptions(program, syncAlways);
+}
+
+function acceptsOptions(program: string, options: string): boolean {
   const folder = createTestDirectory('bench-nats');
   try {
     const file = join(folder, 'nats.conf');
-    writeFileSync(file, jetstream(join(folder, 'data'), 'always'));
+    writeFileSync(file, jetstream(join(folder, 'data'), options));
     return spawnSync(program, ['-t', '-c', file]).status === 0;
   } finally {
     removeTestDirectory(folder);
   }
 }
 
-function jetstream(folder: string, sync: NatsSync): string {
-  return `jetstream {\n  store_dir: "${folder}"\n${sync === 'always' ? '  sync_interval: always\n' : ''}}\n`;
+function jetstream(folder: string, options: string): string {
+  return `jetstream {\n  store_dir: "${folder}"\n${options}}\n`;
 }
 
 function clusterConfig(port: number, routes: readonly string[]): string {

@@ -1,15 +1,13 @@
-import { fork } from 'node:child_process';
+import { execFile, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { freeBasePort } from '../../lib/ports.ts';
-import { repositoryRoot } from '../lib/programs.ts';
 import type { SystemUnderTest } from './cluster.ts';
 
 /** The prototype's optional costs that Skerry also pays in a single region. */
 const features = 'lmdb,digest,session,feed';
-/** The prototype's libraries, and the packages that have them installed. */
-const libraryUsers = { ws: 'sockets', lmdb: 'storage-lmdb' };
 
 /**
  * A minimal replicated store in Node, kept outside this repository in `directory`. It has no elections, recovery, access
@@ -24,11 +22,10 @@ export function prototypeSystem(directory: string): SystemUnderTest {
     settings: `a minimal store in Node without elections or recovery, with ${features.replaceAll(',', ', ')}`,
     start: async ({ nodes: count, folder }) => {
       if (count !== 3) throw new Error(`the prototype runs on 3 nodes, not ${count}`);
-      // It runs from a temporary copy, where its imports resolve to the same ws and lmdb that Skerry uses.
-      for (const file of ['node.mjs', 'client.mjs']) copyFileSync(join(directory, file), join(folder, file));
-      mkdirSync(join(folder, 'node_modules'));
-      for (const [name, user] of Object.entries(libraryUsers))
-        symlinkSync(join(repositoryRoot, 'packages', user, 'node_modules', name), join(folder, 'node_modules', name));
+      // The directory may be read-only, so the prototype runs from a copy.
+      for (const file of ['package.json', 'node.mjs', 'client.mjs'])
+        writeFileSync(join(folder, file), readFileSync(join(directory, file)));
+      await promisify(execFile)('npm', ['install', '--no-audit', '--no-fund'], { cwd: folder, timeout: 120_000 });
       const port = await freeBasePort();
       const nodes = ['0', '1', '2'].map((id) =>
         fork(join(folder, 'node.mjs'), [id, String(port), join(folder, id), features], { execArgv: [] }),
@@ -39,10 +36,13 @@ export function prototypeSystem(directory: string): SystemUnderTest {
         await Promise.all(exits);
       };
       try {
-        await Promise.race(nodes.map((node) => once(node, 'message', { signal: AbortSignal.timeout(20_000) })));
+        await Promise.race([
+          ...nodes.map((node) => once(node, 'message', { signal: AbortSignal.timeout(20_000) })),
+          ...exits.map(async (exit) => Promise.reject(new Error(`a node exited with code ${(await exit)[0]}`))),
+        ]);
       } catch (error) {
         await stop();
-        throw new Error('the prototype did not start', { cause: error });
+        throw new Error(`the prototype did not start: ${(error as Error).message}`, { cause: error });
       }
       return {
         target: { client: 'prototype', library: join(folder, 'client.mjs'), endpoints: [`ws://127.0.0.1:${port}`] },

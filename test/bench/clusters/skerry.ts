@@ -1,14 +1,21 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Region } from '../../faults/lib/region.ts';
+import { freePorts } from '../../lib/ports.ts';
 import type { SystemUnderTest } from './cluster.ts';
+
+export interface SkerryOptions {
+  readonly partitions: number | null;
+  readonly settings?: object;
+  /** The path of the Go load generator. With it, the system is measured through its etcd port. */
+  readonly goGenerator?: string;
+}
 
 /** The nodes and the client of the built checkout in `directory`. */
 export function skerrySystem(
   id: string,
   directory: string,
-  partitions: number | null,
-  more: object = {},
+  { partitions, settings: more = {}, goGenerator }: SkerryOptions,
 ): SystemUnderTest {
   const bundle = join(directory, 'dist', 'skerry', 'skerry.cjs');
   const library = join(directory, 'packages', 'client', 'dist', 'index.js');
@@ -22,13 +29,22 @@ export function skerrySystem(
     version,
     durability: 'synced on a majority',
     settings: partitions === null ? 'defaults' : `${partitions} partitions`,
+    runsOnNode: true,
+    ...(goGenerator === undefined ? {} : { goGenerator, settings: 'etcd port; Go client, connected to the leader' }),
     start: async ({ nodes, folder, nodeArgs }) => {
       // Profiles name source files only when the nodes run unbundled.
       const bin = nodeArgs.length > 0 ? join(directory, 'packages', 'cli', 'bin', 'skerry.mjs') : bundle;
       const settings = { ...more, unsafeFaultInjection: false, ...(partitions === null ? {} : { partitions }) };
-      const region = await Region.start({ nodes, folder, nodeArgs, bin, settings });
+      const etcdPorts = await freePorts(goGenerator === undefined ? 0 : nodes);
+      // The nodes are named n1, n2 and so on.
+      const env = (node: string): Record<string, string> =>
+        goGenerator === undefined ? {} : { SKERRY_ETCD_PORT: String(etcdPorts[Number(node.slice(1)) - 1]) };
+      const region = await Region.start({ nodes, folder, nodeArgs, bin, settings, env });
       return {
-        target: { client: 'skerry', library, endpoints: region.nodes.map(({ clientUrl }) => clientUrl) },
+        target:
+          goGenerator === undefined
+            ? { client: 'skerry', library, endpoints: region.nodes.map(({ clientUrl }) => clientUrl) }
+            : { client: 'etcd', endpoints: etcdPorts.map((port) => `http://127.0.0.1:${port}`) },
         processIds: () => region.nodes.map(({ pid }) => pid ?? 0),
         fillPace: { batch: 100, inFlight: 8 },
         stop: async () => {

@@ -23,7 +23,7 @@ export async function measureHistory(flags: Flags, { directory, folder, say }: C
   try {
     for (const id of ['off', 'on']) {
       const system = {
-        ...skerrySystem(id, directory, flags.partitions, { history: id === 'on' }),
+        ...skerrySystem(id, directory, { partitions: flags.partitions, settings: { history: id === 'on' } }),
         label: `History ${id}`,
       };
       const options = { nodes: flags.nodes, folder, profileFolder: flags.profile, connections: 1, quietMsMax: 2_000 };

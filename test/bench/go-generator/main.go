@@ -6,30 +6,37 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync"
 )
 
+type target struct {
+	Client      string
+	Endpoints   []string
+	Connections int
+}
+
 type order struct {
 	Order  string
-	Target struct {
-		Client      string
-		Endpoints   []string
-		Connections int
-	}
-	Run runOptions
+	Target target
+	Run    runOptions
+	Fleet  fleetOptions
+	Range  rangeOptions
 	// The remaining fields belong to the order "fill".
+	Prefix                            string
 	Keys, ValueBytes, Batch, InFlight int
 	Seed                              uint64
 }
 
 type report struct {
-	Report string     `json:"report"`
-	Edge   string     `json:"edge,omitempty"`
-	Why    string     `json:"why,omitempty"`
-	Result []*timings `json:"result"`
+	Report  string     `json:"report"`
+	Edge    string     `json:"edge,omitempty"`
+	Why     string     `json:"why,omitempty"`
+	Result  []*timings `json:"result"`
+	Outcome any        `json:"outcome,omitempty"`
 }
 
 var (
@@ -49,10 +56,10 @@ func main() {
 		}
 		// Reading continues during an order, so that the end of the input stops this process at once.
 		go func() {
-			if result, err := execute(next); err != nil {
+			if response, err := respond(next); err != nil {
 				send(report{Report: "failed", Why: err.Error()})
 			} else {
-				send(report{Report: "done", Result: result})
+				send(response)
 			}
 		}()
 	}
@@ -65,6 +72,24 @@ func send(message report) {
 		fmt.Fprintln(os.Stderr, "cannot send a report:", err)
 		os.Exit(1)
 	}
+}
+
+func respond(next order) (report, error) {
+	switch next.Order {
+	case "join":
+		return report{Report: "outcome", Outcome: instances.join(next.Target, next.Fleet)}, nil
+	case "publish":
+		return report{Report: "outcome", Outcome: instances.publish(sessions[0], next.Fleet)}, nil
+	case "range":
+		db, isEtcd := sessions[0].(etcdSession)
+		if !isEtcd {
+			return report{}, errors.New("ranges need the etcd API")
+		}
+		ms, err := timeRange(db.client, next.Range)
+		return report{Report: "outcome", Outcome: ms}, err
+	}
+	result, err := execute(next)
+	return report{Report: "done", Result: result}, err
 }
 
 func execute(next order) ([]*timings, error) {
@@ -104,7 +129,7 @@ func fill(options order) error {
 			for from := filler * options.Batch; from < options.Keys && ctx.Err() == nil; from += stride {
 				entries := map[string]string{}
 				for index := from; index < min(options.Keys, from+options.Batch); index++ {
-					entries[keyOf(index)] = values[index%len(values)]
+					entries[options.Prefix+keyOf(index)] = values[index%len(values)]
 				}
 				if err := sessions[0].fill(ctx, entries); err != nil {
 					cancel(err)

@@ -1,7 +1,7 @@
 import { fork, spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { GeneratorResult, Order, Report } from '../generator.ts';
+import type { GeneratorResult, Order, Query, Report } from '../generator.ts';
 import { reportOfGo, type GoReport } from './go-generator.ts';
 
 type Result = readonly GeneratorResult[] | null;
@@ -16,7 +16,7 @@ export class GeneratorProcess {
   #pending: {
     readonly order: Order;
     readonly onEdge: ((edge: 'open' | 'close') => void) | undefined;
-    readonly resolve: (result: Result) => void;
+    readonly resolve: (result: unknown) => void;
     readonly reject: (error: Error) => void;
   } | null = null;
   #failure: Error | null = null;
@@ -52,7 +52,16 @@ export class GeneratorProcess {
   }
 
   /** Rejects if the order fails. After `timeoutMs` it also kills the generator, whose load would disturb other systems. */
-  async tell(order: Order, timeoutMs: number, onEdge?: (edge: 'open' | 'close') => void): Promise<Result> {
+  tell(order: Exclude<Order, Query>, timeoutMs: number, onEdge?: (edge: 'open' | 'close') => void): Promise<Result> {
+    return this.#send(order, timeoutMs, onEdge) as Promise<Result>;
+  }
+
+  /** Like {@link tell}, but resolves to the query's outcome. */
+  ask<Outcome>(query: Query, timeoutMs: number): Promise<Outcome> {
+    return this.#send(query, timeoutMs) as Promise<Outcome>;
+  }
+
+  async #send(order: Order, timeoutMs: number, onEdge?: (edge: 'open' | 'close') => void): Promise<unknown> {
     if (this.#failure !== null) throw this.#failure;
     if (this.#pending !== null) throw new Error('the load generator is still running the previous command');
     const timer = setTimeout(() => {
@@ -60,7 +69,7 @@ export class GeneratorProcess {
       this.#child.kill('SIGKILL');
     }, timeoutMs);
     try {
-      return await new Promise<Result>((resolve, reject) => {
+      return await new Promise<unknown>((resolve, reject) => {
         this.#pending = { order, onEdge, resolve, reject };
         if (this.#child.stdin === null) this.#child.send(order);
         else this.#child.stdin.write(`${JSON.stringify(order)}\n`);
@@ -86,6 +95,7 @@ export class GeneratorProcess {
   #receive(report: Report): void {
     if (report.report === 'edge') this.#pending?.onEdge?.(report.edge);
     if (report.report === 'done') this.#pending?.resolve(report.result);
+    if (report.report === 'outcome') this.#pending?.resolve(report.outcome);
     if (report.report === 'failed') this.#pending?.reject(new Error(report.why));
   }
 }

@@ -10,7 +10,7 @@ export interface Circumstances {
   readonly system: string;
   readonly node: string;
   readonly commit: string;
-  /** Files differ from that commit. */
+  /** Files differ from that commit. Documents do not count, so that several runs can be saved before a commit. */
   readonly changed: boolean;
   readonly command: string;
   readonly startedAt: string;
@@ -26,7 +26,7 @@ export function circumstances(args: readonly string[]): Circumstances {
     system: `${process.platform} ${release()}`,
     node: process.versions.node,
     commit: git('rev-parse', '--short=10', 'HEAD'),
-    changed: git('status', '--porcelain') !== '',
+    changed: git('status', '--porcelain', '--', '.', ':!docs', ':!*.md') !== '',
     command: ['npm run bench --', ...args].join(' '),
     startedAt: new Date().toISOString(),
     loadBefore: Number((loadavg()[0] ?? 0).toFixed(2)),
@@ -43,6 +43,12 @@ function git(...args: readonly string[]): string {
   } catch {
     return '';
   }
+}
+
+/** The reason why a run must not be published, or null. Readers must be able to check out the code that was measured. */
+export function whyNotPublishable({ commit, changed }: Pick<Circumstances, 'commit' | 'changed'>): string | null {
+  if (commit === '') return 'this directory is not a git checkout';
+  return changed ? `the code differs from commit ${commit}. Commit it first, or --save to another directory` : null;
 }
 
 /** Processes that want to run besides ours: above this, figures are hints. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { processorMs } from '../../faults/lib/processor-time.ts';
 import { pause, until } from '../../faults/lib/until.ts';
 import type { RunningCluster, SystemUnderTest } from '../clusters/cluster.ts';
-import type { Run } from '../generator.ts';
+import type { Query, Run } from '../generator.ts';
 import { diskCounters, type DiskCounters } from './disk.ts';
 import { GeneratorProcess } from './generator-process.ts';
 import { Histogram } from './histogram.ts';
@@ -94,11 +94,15 @@ export class MeasuredSystem {
     return [this.#generator.pid, ...this.cluster.processIds()];
   }
 
-  async fill(keys: number, valueBytes: number): Promise<void> {
+  async fill(keys: number, valueBytes: number, prefix = ''): Promise<void> {
     await this.#generator.tell(
-      { order: 'fill', keys, valueBytes, seed: 7, ...this.cluster.fillPace },
+      { order: 'fill', prefix, keys, valueBytes, seed: 7, ...this.cluster.fillPace },
       30_000 + keys / 2,
     );
+  }
+
+  ask<Outcome>(query: Query, timeoutMs: number): Promise<Outcome> {
+    return this.#generator.ask(query, timeoutMs);
   }
 
   /** null: the system has no such call. Rejects when all calls failed. */

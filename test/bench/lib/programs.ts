@@ -10,7 +10,7 @@ export interface Program {
   readonly version: string;
 }
 
-/** `named`: a path that was given, which must work. null: there is none on PATH, nor where Debian puts servers. */
+/** `named`: a path that was given, which must work. null: there is none on PATH, nor where Debian or `npm run compat` puts servers. */
 export function findProgram(name: string, named: string | null): Program | null {
   if (named !== null) return required(named);
   const path = onPath(name)[0];
@@ -54,7 +54,8 @@ function asked(path: string): Program | null {
 }
 
 function onPath(name: string): string[] {
-  const folders = new Set([...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin']);
+  const compat = join(repositoryRoot, '.cache', 'compat', 'bin');
+  const folders = new Set([...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', compat]);
   return [...folders].map((folder) => join(folder, name)).filter(isExecutable);
 }
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import type { Circumstances } from './machine.ts';
+import { whyNotPublishable, type Circumstances } from './machine.ts';
 import { pageOf, saveResults, type Results } from './results.ts';
 
 const quiet: Circumstances = {
@@ -52,6 +52,12 @@ test('a page says command, machine, commit, versions and durability', () => {
 test('what was timed on a busy machine is called a hint, and what needs no time is not', () => {
   expect(pageOf(results, busy, [])).toContain('**A hint, not a result');
   expect(pageOf({ ...results, isTimed: false }, busy, [])).not.toContain('hint');
+});
+
+test('only a run of committed code can be published', () => {
+  expect(whyNotPublishable(quiet)).toBeNull();
+  expect(whyNotPublishable({ ...quiet, changed: true })).toContain('differs from commit abcdef0123');
+  expect(whyNotPublishable({ ...quiet, commit: '' })).toContain('not a git checkout');
 });
 
 test('saves data, page and plots under the name of the result', () => {

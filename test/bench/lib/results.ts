@@ -16,6 +16,8 @@ export interface Results {
   readonly isTimed: boolean;
   /** A later result of the same name will replace this one, so it is saved but not printed. */
   readonly isPartial?: boolean;
+  /** Failures and regressions. They do not prevent saving, but the run exits with 1. */
+  readonly problems?: readonly string[];
 }
 
 /** The facts about a measured system that are saved with the results. */

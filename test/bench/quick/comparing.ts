@@ -7,6 +7,8 @@ import type { WorkloadName } from '../lib/workloads.ts';
 /** A figure that is the ratio of Skerry to another system under one load. */
 export interface Comparison {
   readonly id: FigureId;
+  /** Skerry's side. The default is `skerry`, the native protocol. */
+  readonly own?: string;
   readonly peer: string;
   readonly workload: WorkloadName;
   readonly inFlight: number;
@@ -15,11 +17,13 @@ export interface Comparison {
 /** In the order of measurement. The first load also warms up the code that sequential sets use. */
 export const comparisons: readonly Comparison[] = [
   { id: 'set-vs-etcd', peer: 'etcd', workload: 'set', inFlight: 256 },
+  { id: 'etcd-port-set-vs-etcd', own: 'skerry-etcd', peer: 'etcd', workload: 'set', inFlight: 256 },
   { id: 'set-vs-nats-always', peer: 'nats-always', workload: 'set', inFlight: 256 },
   { id: 'set-vs-previous', peer: 'baseline', workload: 'set', inFlight: 256 },
   { id: 'set-vs-prototype', peer: 'prototype', workload: 'set', inFlight: 256 },
   { id: 'single-set-latency-vs-etcd', peer: 'etcd', workload: 'set', inFlight: 1 },
   { id: 'get-vs-etcd', peer: 'etcd', workload: 'get', inFlight: 256 },
+  { id: 'etcd-port-get-vs-etcd', own: 'skerry-etcd', peer: 'etcd', workload: 'get', inFlight: 256 },
   { id: 'local-get-vs-redis', peer: 'redis-always', workload: 'local-get', inFlight: 256 },
   { id: 'local-get-vs-previous', peer: 'baseline', workload: 'local-get', inFlight: 256 },
   { id: 'weak-set-vs-redis-always', peer: 'redis-always', workload: 'weak-set', inFlight: 256 },
@@ -27,7 +31,11 @@ export const comparisons: readonly Comparison[] = [
 ];
 
 export function isCompared(system: string): boolean {
-  return system === 'skerry' || comparisons.some(({ peer }) => peer === system);
+  return comparisons.flatMap(sidesOf).includes(system);
+}
+
+export function sidesOf({ own = 'skerry', peer }: Comparison): [own: string, peer: string] {
+  return [own, peer];
 }
 
 export interface Shown extends Series {
@@ -37,13 +45,15 @@ export interface Shown extends Series {
 
 /** Compares throughput, or the median latency of a single caller. `failures` explains missing systems, by their ID. */
 export function compared(
-  { peer, inFlight }: Comparison,
+  comparison: Comparison,
   shown: readonly Shown[],
   failures: ReadonlyMap<string, string>,
 ): Finding {
-  const [ours, theirs] = ['skerry', peer].map((id) => shown.find(({ system }) => system === id));
+  const { inFlight } = comparison;
+  const [own, peer] = sidesOf(comparison);
+  const [ours, theirs] = [own, peer].map((id) => shown.find(({ system }) => system === id));
   if (ours === undefined || theirs === undefined) {
-    const missing = ours === undefined ? 'skerry' : peer;
+    const missing = ours === undefined ? own : peer;
     return { value: null, note: failures.get(missing) ?? `${missing} is not available` };
   }
   const valueOf = ({ perSecond, latency }: Measurement): number => (inFlight === 1 ? latency.p50Ms : perSecond);

@@ -1,7 +1,7 @@
 import { MeasuredSystem, type Measurement } from '../lib/measured-system.ts';
 import { interleaved } from '../lib/rounds.ts';
 import { warmUp } from '../lib/warm-up.ts';
-import { compared, comparisons, diskFindings, isCompared, type Comparison, type Shown } from './comparing.ts';
+import { compared, comparisons, diskFindings, isCompared, sidesOf, type Comparison, type Shown } from './comparing.ts';
 import { closedRun, defaultLoad, firstLineOf, type Collected, type QuickOptions } from './part.ts';
 
 /** All systems stay up and take turns, so that the two sides of each ratio are measured seconds apart. */
@@ -27,7 +27,7 @@ export async function measurePeers(options: QuickOptions, { findings, series }: 
     for (const [index, name] of [...new Set(comparisons.map(nameOf))].entries()) {
       const ofLoad = comparisons.filter((comparison) => nameOf(comparison) === name);
       const { workload, inFlight } = ofLoad[0] as Comparison;
-      const ids = ['skerry', ...ofLoad.map(({ peer }) => peer)];
+      const ids = ofLoad.flatMap(sidesOf);
       const run = closedRun(options, { workload, inFlight });
       say(`${workload}, ${inFlight} in flight`);
       const colds = new Map<string, Measurement>();

@@ -20,13 +20,13 @@ export interface Part {
 const parts: Readonly<Record<QuickPart, Omit<Part, 'name'>>> = {
   peers: {
     figures: [...comparisons.map(({ id }) => id), 'single-set-bytes', 'single-set-syncs'],
-    seconds: 240,
+    seconds: 300,
     measure: measurePeers,
   },
   ramp: { figures: ['ramp-vs-etcd', 'ramp-success', 'ramp-p99'], seconds: 110, measure: measureFiveNodes },
   allocation: { figures: ['set-allocation'], seconds: 30, measure: measureAllocation },
   size: { figures: ['set-with-size', 'heap', 'idle'], seconds: 130, measure: measureSize },
-  regions: { figures: ['region-p99'], seconds: 60, measure: measureRegions },
+  regions: { figures: ['two-regions-p50', 'two-regions-p99'], seconds: 30, measure: measureRegions },
   restart: { figures: ['restart'], seconds: 45, measure: measureRestart },
 };
 

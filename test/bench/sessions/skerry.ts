@@ -6,9 +6,13 @@ import type { Session, Target } from './session.ts';
 /** Shared, because a stack trace for each rejected call would make the generator the bottleneck under overload. */
 const notInTime = new Error('a non-blocking set was rejected or timed out');
 
-export async function skerrySession({ endpoints, credentials, library }: Target): Promise<Session> {
-  const specifier = library === undefined ? '@skerry/client' : pathToFileURL(library).href;
-  const { connect } = (await import(specifier)) as typeof client;
+export function clientLibrary({ library }: Pick<Target, 'library'>): Promise<typeof client> {
+  return import(library === undefined ? '@skerry/client' : pathToFileURL(library).href) as Promise<typeof client>;
+}
+
+export async function skerrySession(target: Target): Promise<Session> {
+  const { endpoints, credentials } = target;
+  const { connect } = await clientLibrary(target);
   const db = await connect({ endpoints, ...credentials });
   return {
     set: async (key, value) => applied(await db.set(key, value)),
