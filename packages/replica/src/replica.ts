@@ -183,6 +183,7 @@ export class Replica {
       onApplied: (partition, batch) => {
         this.#turn.restored.applied(partition.id, partition.state.header);
         this.#watches.applied(partition, batch);
+        this.#historyReads.applied(partition);
         this.#transactions.applied(partition, batch);
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
@@ -442,8 +443,10 @@ export class Replica {
    */
   restTicks(): number {
     if (this.#router.openCount + this.#voters.openCount > 0 || this.#underWay.length > 0) return 0;
-    if (this.#turn.hasDeadlines || this.#turn.store.deferredCount > 0 || this.#turn.storageFull) return 0;
-    return Math.min(this.#gossipMembership.restTicks(), this.#turn.schedule.restTicks());
+    const turn = this.#turn;
+    if (turn.storageFull) return 0;
+    const untilSave = turn.store.deferredCount > 0 ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
+    return turn.ticksToDeadline(Math.min(untilSave, this.#gossipMembership.restTicks(), turn.schedule.restTicks()));
   }
 
   readonly #restTicksOf = (id: PartitionId): number => {
@@ -478,6 +481,7 @@ export class Replica {
     this.#voters.tick();
     this.#watches.tick();
     this.#readCache.tick();
+    this.#historyReads.tick();
     this.#router.subRequests.tick();
   }
 

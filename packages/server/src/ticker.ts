@@ -1,5 +1,5 @@
 /** Ticks in a row, about, that nothing was to do in before the node rests: who comes and goes is not worth it. */
-const calmTicksMin = 10;
+const calmTicksMin = 3;
 /** Node's timers may be early by this much. */
 const earlyMsMax = 1;
 

@@ -17,6 +17,7 @@ import {
   type IntervalOutcome,
 } from './interval-reads.ts';
 import type { Held } from './interval-selection.ts';
+import { KeyBlocks } from './key-blocks.ts';
 import { whenLinearized } from './lists.ts';
 import type { ReadCache } from './read-cache.ts';
 import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
@@ -50,6 +51,7 @@ export class HistoryReads {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #cache: ReadCache;
+  readonly #blocks: KeyBlocks = new KeyBlocks();
   readonly #jobs: Fifo<Job> = new Fifo();
   /** For each job, the callers that wait for its next read. */
   readonly #waiting: Map<string, Caller[]> = new Map();
@@ -83,6 +85,16 @@ export class HistoryReads {
     const partitions = scope.map((id) => this.#partitions[id] as Partition);
     const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
     whenLinearized(partitions, keys, { run: begin, isOpen: asking.isOpen });
+  }
+
+  /** Only the front ends count intervals, and they require one partition. */
+  tick(): void {
+    const { options, slices } = this.#turn;
+    if (options.hasFrontEnd === true && slices.count === 1) this.#blocks.step((this.#partitions[0] as Partition).state);
+  }
+
+  applied({ state }: Partition): void {
+    this.#blocks.applied(state);
   }
 
   flush(): void {
@@ -146,7 +158,7 @@ export class HistoryReads {
       const answer = readKey(this.#partitions[0] as Partition, operation, isLocal);
       if (answer !== null) return asking.answer(answer);
       this.#join(JSON.stringify(operation), { asking, isLocal }, (held) =>
-        this.#restarting(0, (one) => readInterval(one, operation, { cache: this.#cache, held })),
+        this.#restarting(0, (one) => readInterval(one, operation, { cache: this.#cache, blocks: this.#blocks, held })),
       );
     };
     if (!operation.consistent) return begin(true);

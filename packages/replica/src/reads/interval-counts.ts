@@ -1,4 +1,5 @@
-import { inInterval, intersection, type KeyInterval } from '@skerry/api';
+import { inInterval, intersection, isEmptyInterval, type KeyInterval } from '@skerry/api';
+import type { LoggedChange } from '../state/history/chunk.ts';
 import { scanInterval } from '../state/history/interval-reader.ts';
 import type { Steps } from '../state/history/reader.ts';
 import { changesAfter } from '../state/history/replay.ts';
@@ -28,6 +29,12 @@ export const intervalCountsBytes: number = countsMax * 2_400;
 export class IntervalCounts {
   /** The oldest one first. */
   #known: readonly Counted[] = [];
+  readonly #around: (interval: Interval) => Counted | null;
+
+  /** `around` supplies a count where no read has left one. */
+  constructor(around: (interval: Interval) => Counted | null) {
+    this.#around = around;
+  }
 
   note(counted: Counted): void {
     if (counted.count < countMin) return;
@@ -36,8 +43,9 @@ export class IntervalCounts {
   }
 
   *count(machine: Machine, interval: Interval, revision: number): Steps<number> {
+    if (isEmptyInterval(interval)) return 0;
     const { oldestRevision } = machine.header.history;
-    let nearest: Counted | null = null;
+    let nearest = this.#around(interval);
     for (const known of this.#known) {
       const isNearer = known.count <= (nearest?.count ?? known.count) && known.revision >= oldestRevision;
       if (isNearer && contains(known, interval)) nearest = known;
@@ -53,6 +61,11 @@ export class IntervalCounts {
       }
     }
   }
+}
+
+/** How a change alters the number of registers. */
+export function growthOf({ previous, deletedAs }: LoggedChange): number {
+  return deletedAs === null ? Number(previous === null) : -1;
 }
 
 function contains(outer: Interval, inner: Interval): boolean {
@@ -78,7 +91,7 @@ function* derivedCount(
   let [growth, seen] = [0, 0];
   for (const change of low === high ? [] : changesAfter(machine, low)) {
     if (change.revision > high) break;
-    if (inInterval(change.key, known)) growth += change.deletedAs !== null ? -1 : Number(change.previous === null);
+    if (inInterval(change.key, known)) growth += growthOf(change);
     if (++seen % changesPerStep === 0 || (change.previous?.value?.length ?? 0) > 16 * 1_024) yield;
   }
   let count = known.count + (revision === high ? growth : -growth);

@@ -18,6 +18,7 @@ import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
 import { IntervalCounts, intervalCountsBytes } from './interval-counts.ts';
 import { selectInterval, type Failure, type Held, type Selected } from './interval-selection.ts';
+import type { KeyBlocks } from './key-blocks.ts';
 import type { ReadCache } from './read-cache.ts';
 import { severalCounters } from './revisions.ts';
 
@@ -83,6 +84,7 @@ type Found = Selected & Pick<IntervalOutcome, 'entries'>;
 
 interface Reading {
   readonly cache: ReadCache;
+  readonly blocks: KeyBlocks;
   readonly held: Held;
 }
 
@@ -114,7 +116,7 @@ export function* readInterval(
 function* findOrSelect(
   partition: Partition,
   operation: RangeOperation,
-  { cache, held }: Reading,
+  { cache, blocks, held }: Reading,
 ): Steps<Found | Failure> {
   const { facts, purges } = partition.state.values.history;
   const { select = {}, within, lastChange, revision = facts.revision } = operation;
@@ -125,7 +127,8 @@ function* findOrSelect(
   const known = cache.find<Found>(name);
   if (known !== undefined) return known;
   const reservation = cache.reserve<Found>(name, past !== null ? null : end === undefined ? { key } : { key, end });
-  const counts = cache.facts(`counts ${facts.generation}`, intervalCountsBytes, () => new IntervalCounts());
+  const newCounts = (): IntervalCounts => new IntervalCounts((interval) => blocks.around(partition.state, interval));
+  const counts = cache.facts(`counts ${facts.generation}`, intervalCountsBytes, newCounts);
   const selected = yield* selectInterval(operation, { partition, revision, counts, held });
   if ('kind' in selected) return selected;
   if (select.keysOnly !== true && selected.entries.some(({ value }) => value === null))

@@ -159,6 +159,24 @@ describe('the count of a range', () => {
     return { keys: entries.map(({ key }) => key), ...(summary as NonNullable<typeof summary>) };
   };
 
+  it('needs no first scan on a node with a front end, also after a restart and further writes', () => {
+    const { world, ask } = withKeys(keyCount);
+    world.crash('n1');
+    world.start('n1', { hasFrontEnd: true });
+    world.run(1_000);
+    for (const [first, value] of [
+      [0, null],
+      [1_000, null],
+      [5_000, 'new'],
+      [5_500, 'new'],
+    ] as const)
+      ask(writeAll(Array.from({ length: 500 }, (_, index) => [keyAt(first + index), value])));
+    world.run(500);
+    const visits = countVisits();
+    expect(page(ask, { key: keyAt(700), end: keyAt(5_900), limit: 1 })).toMatchObject({ count: 300 + 1_500 + 900 });
+    expect(visits()).toBeLessThan(1_200);
+  });
+
   it('needs no second scan, although keys are created and deleted', () => {
     const { ask } = withKeys(keyCount);
     expect(page(ask, { ...app, limit: 1 })).toMatchObject({ keys: [keyAt(0)], count: keyCount, more: true });

@@ -159,9 +159,14 @@ export class Turn {
     else runs.push(run);
   }
 
-  /** Something is to be run at a time, and a tick must come for it. */
-  get hasDeadlines(): boolean {
-    return this.#deadlines.size > 0;
+  /** The ticks until the next deadline, or `ticksMax` if that is less. */
+  ticksToDeadline(ticksMax: number): number {
+    if (this.#deadlines.size === 0) return ticksMax;
+    const now = this.#slotOf(this.now.monoMs);
+    const last = now + Math.min(ticksMax, this.options.timing.electionTicksMax);
+    let slot = this.#deadlineSlot + 1;
+    while (slot < last && !this.#deadlines.has(slot)) slot++;
+    return Math.min(ticksMax, Math.max(0, slot - now));
   }
 
   runDeadlines(): void {

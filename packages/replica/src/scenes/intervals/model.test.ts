@@ -168,12 +168,14 @@ it('repeated ranges and their next pages return what a naive model has, whatever
     back: fc.option(fc.nat(5), { freq: 2 }),
   });
   const many = fc
-    .tuple(fc.nat(200), fc.constantFrom('x', 'y', null))
-    .map(([first, one]): Writes => Array.from({ length: 120 }, (_, i) => [`m/${first + i}`, one]));
+    .tuple(fc.nat(600), fc.constantFrom('x', 'y', null))
+    .map(([first, one]): Writes => Array.from({ length: 300 }, (_, i) => [`m/${first + i}`, one]));
   const round = fc.tuple(fc.oneof(writes, many), fc.array(reading, { maxLength: 4 }), fc.constantFrom(0, 0, 1_200));
   fc.assert(
     fc.property(fc.array(round, { minLength: 6, maxLength: 12 }), (drawn) => {
       const { world, ask } = slowRegion();
+      world.crash('n1');
+      world.start('n1', { hasFrontEnd: true });
       const model = new Model();
       for (const [batch, readings, pauseMs] of drawn) {
         model.write(batch);

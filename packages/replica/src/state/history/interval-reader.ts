@@ -119,7 +119,7 @@ function startOfLastStep({ keys, store }: Machine, interval: Required<KeyInterva
   return interval.key;
 }
 
-function storageRangeOf(keys: Machine['keys'], { key, end }: Required<KeyInterval>): StorageRange {
+export function storageRangeOf(keys: Machine['keys'], { key, end }: Required<KeyInterval>): StorageRange {
   return { from: keys.user(key), to: end === '' ? keys.userTo : keys.user(end) };
 }
 
