@@ -12,11 +12,15 @@
  *
  * V8 forgets the shape of a class after two full collections that find no instance, and discards all optimized code that uses it. Readers
  * and writers of bytes live only within a turn, so nearly every hot function would be compiled again and again.
+ *
+ * By default V8 optimizes a function after some hundred calls. A fleet that connects calls hundreds of functions about that often and then
+ * no more, so compiling them took a fifth of its CPU time. Code under real load reaches the higher budget within a second.
  */
 export const serverFlags: readonly string[] = [
   '--always-sparkplug',
   '--flush-baseline-code',
   '--heap-growing-percent=150',
+  '--interrupt-budget=800000',
   '--no-parallel-scavenge',
   '--retain-maps-for-n-gc=1000000',
 ];

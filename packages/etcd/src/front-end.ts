@@ -5,11 +5,12 @@ import { NumberTable } from '@skerry/base';
 import { DualServer, Pipelines, type Http2Stream, type ServerTls } from '@skerry/sockets';
 import { knownError, refusal } from './errors.ts';
 import { Member } from './member.ts';
-import type { Call } from './transport/call.ts';
+import type { Call, CallOptions } from './transport/call.ts';
 import { Connection } from './transport/connection.ts';
 import { http1Exchange, http2Exchange } from './transport/exchange.ts';
 import { serveHttp } from './transport/gateway.ts';
 import { isGrpc, refuseGrpc, serveGrpc } from './transport/grpc.ts';
+import { Waves } from './transport/waves.ts';
 
 export interface EtcdAddress {
   readonly host: string;
@@ -25,6 +26,7 @@ const tickMs = 500;
 export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promise<RunningFrontEnd> {
   const member = new Member(host);
   const calls = new NumberTable<Call>();
+  const waves = new Waves();
   const { connectionsMax, requestsOpenMax, handshakeMs } = host.limits();
   const server = new DualServer({
     tls: address.tls,
@@ -32,7 +34,7 @@ export async function startEtcd(host: FrontEndHost, address: EtcdAddress): Promi
     streamsMax: requestsOpenMax,
     handshakeMs,
     onRequest: http1Listener(member, calls),
-    onHttp2: (socket) => http2Listener(member, calls, socket),
+    onHttp2: (socket) => http2Listener({ connection: new Connection(member, waves), calls }, socket),
     onDefect: (error) => host.logError(error),
   });
   const port = await server.listen(address);
@@ -79,8 +81,11 @@ function http1Listener(
   };
 }
 
-function http2Listener(member: Member, calls: NumberTable<Call>, socket: Socket): (stream: Http2Stream) => void {
-  const shared = { connection: new Connection(member), calls };
+function http2Listener(
+  shared: Pick<CallOptions, 'connection' | 'calls'>,
+  socket: Socket,
+): (stream: Http2Stream) => void {
+  const { member } = shared.connection;
   return (stream) => {
     if (!isGrpc(stream)) return serveHttp(http2Exchange(stream, socket), shared);
     // A browser sends its origin with every POST.

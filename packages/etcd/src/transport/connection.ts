@@ -1,5 +1,6 @@
 import type { FrontEndCaller } from '@skerry/api';
 import type { Member } from '../member.ts';
+import type { Waves } from './waves.ts';
 
 /** Requests above 64 KiB that one connection may have in progress. Flow control holds back the others. */
 const largeRequestsMax = 16;
@@ -23,9 +24,13 @@ export class Connection {
   /** A client sends the same token with every call, and looking it up costs a hash. */
   #token: string | null = null;
   #caller: FrontEndCaller | null = null;
+  /** Null once the connection's first unary call has asked for its wave. */
+  #waves: Waves | null;
+  #awaitsWave = false;
 
-  constructor(member: Member) {
+  constructor(member: Member, waves: Waves | null = null) {
     this.member = member;
+    this.#waves = waves;
   }
 
   callerOf(token: string | null): FrontEndCaller {
@@ -38,6 +43,13 @@ export class Connection {
 
   /** Whether a unary call may start. If not, its `readRequests` is called later. */
   mayStart(call: OpenCall): boolean {
+    if (this.#waves !== null) {
+      this.#awaitsWave = this.#waves.holds(() => {
+        this.#awaitsWave = false;
+        this.#startWaiting();
+      });
+      this.#waves = null;
+    }
     if (this.#hasRoom()) return true;
     this.#waitingToStart.add(call);
     return false;
@@ -47,6 +59,10 @@ export class Connection {
     this.unreadBytes += bytes;
     if (!isUnary) return;
     this.#unaryUnreadBytes += bytes;
+    this.#startWaiting();
+  }
+
+  #startWaiting(): void {
     if (this.#waitingToStart.size === 0 || !this.#hasRoom()) return;
     const calls = [...this.#waitingToStart];
     this.#waitingToStart.clear();
@@ -76,6 +92,7 @@ export class Connection {
   }
 
   #hasRoom(): boolean {
+    if (this.#awaitsWave) return false;
     return this.#unaryUnreadBytes === 0 || this.#unaryUnreadBytes <= this.member.host.limits().unreadBytesPause;
   }
 }
