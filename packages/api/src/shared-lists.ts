@@ -14,6 +14,9 @@ interface Sharing {
 /** What a form, or an object of a mapped list, takes beside its contents. */
 const overheadBytes = 128;
 
+/** A larger message is not kept whole. */
+export const lastMessageBytesMax: number = 64 * 1_024;
+
 const sharings: WeakMap<readonly unknown[], Sharing> = new WeakMap();
 
 function ignore(): void {}
@@ -49,6 +52,34 @@ export function encodingOf<Bytes extends Uint8Array>(
     count(bytes.length);
     return bytes;
   });
+}
+
+/** The last whole message that was made around a shared list, and its input. */
+export interface LastMessage<Input, Message> {
+  input: Input | null;
+  message: Message | null;
+}
+
+/** The watchers of a change mostly get identical messages, one after the other. */
+export function lastMessageOf<Input, Message>(items: readonly unknown[], name: string): LastMessage<Input, Message> {
+  return formOf(items, name, noMessage) as LastMessage<Input, Message>;
+}
+
+function noMessage(count: CountBytes): LastMessage<unknown, unknown> {
+  count(lastMessageBytesMax);
+  return { input: null, message: null };
+}
+
+/** True if both objects have identical values in the same fields. */
+export function hasSameFields(a: object, b: object): boolean {
+  if (a === b) return true;
+  let surplus = 0;
+  for (const name in a) {
+    if (a[name as keyof object] !== b[name as keyof object]) return false;
+    surplus++;
+  }
+  for (const _ in b) surplus--;
+  return surplus === 0;
 }
 
 /** Like `items.map`. The result is shared if `items` is. */

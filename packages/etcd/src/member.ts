@@ -18,6 +18,8 @@ export class Member {
   readonly #clusterId: number;
   /** The highest term seen. Patroni rejects a response whose term is below an earlier one. */
   #term = 0;
+  /** The last one. Responses with the same object as their header can share their bytes. */
+  #header: ResponseHeader | null = null;
   #raft: FrontEndRaft | null = null;
   #raftReadMs = 0;
 
@@ -38,7 +40,9 @@ export class Member {
 
   header(revision: number, term: number = this.raft().term): ResponseHeader {
     if (term > this.#term) this.#term = term;
-    return { clusterId: this.#clusterId, memberId: this.id, revision, raftTerm: this.#term };
+    if (this.#header?.revision !== revision || this.#header.raftTerm !== this.#term)
+      this.#header = { clusterId: this.#clusterId, memberId: this.id, revision, raftTerm: this.#term };
+    return this.#header;
   }
 
   raft(): FrontEndRaft {

@@ -23,7 +23,7 @@ import {
   type ServerMessage,
 } from './messages.ts';
 import { programWrites, type ControlOperation, type Operation } from '@skerry/api';
-import { hasSharedList, writeShared } from './shared-messages.ts';
+import { hasSharedList, sharedFrame, writeShared } from './shared-messages.ts';
 import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wire.ts';
 
 /**
@@ -31,6 +31,10 @@ import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wi
  * is an array: its tag, then its fields by position. See packages/protocol/README.md. `bytes`: about how many it will take, where that is known.
  */
 export function encodeFrame(messages: readonly (ClientMessage | ServerMessage)[], bytes = 0): Uint8Array {
+  return sharedFrame(messages, bytes, encodeMessages);
+}
+
+function encodeMessages(messages: readonly (ClientMessage | ServerMessage)[], bytes: number): Uint8Array {
   if (!messages.some(isHot) && !messages.some(hasSharedList)) return packWire(messages.map(writeMessage), bytes);
   const writer = writeArrayHead(new ByteWriter(bytes), messages.length);
   for (const message of messages) {

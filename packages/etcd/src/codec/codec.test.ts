@@ -149,7 +149,7 @@ test('both readers return the same requests however the bytes are split', () => 
 });
 
 test('a shared list is encoded once, and responses with it decode as others do', () => {
-  const kvs = [{ key: 'a', value: Buffer.from('1'), modRevision: 3 }];
+  const kvs = [{ key: 'a', value: Buffer.alloc(70_000), modRevision: 3 }];
   const responseAt = (revision: number, list = kvs) => ({ header: { revision }, kvs: list, more: true, count: 2 });
   shareList(kvs);
   const [first, second, plain] = [responseAt(4), responseAt(5), responseAt(5, [...kvs])].map((response) => ({
@@ -158,7 +158,7 @@ test('a shared list is encoded once, and responses with it decode as others do',
   }));
   expect(second?.grpc[1]).toBe(first?.grpc[1] ?? null);
   expect(second?.json[1]).toBe(first?.json[1] ?? null);
-  const decoded = (pieces: Buffer[] = []) => {
+  const decoded = (pieces: readonly Buffer[] = []) => {
     const frame = Buffer.concat(pieces);
     expect(frame.readUInt32BE(1)).toBe(frame.length - 5);
     return decodePlain('RangeResponse', frame.subarray(5));

@@ -1,4 +1,4 @@
-import { encodingOf, isSharedList } from '@skerry/api';
+import { encodingOf, hasSameFields, isSharedList, lastMessageBytesMax, lastMessageOf } from '@skerry/api';
 import type { Method } from '../codec/schema.ts';
 import { MessageReader, newWriter } from '../codec/wire.ts';
 import { EtcdError, refusal } from '../errors.ts';
@@ -55,15 +55,32 @@ interface Lists {
 }
 
 /** A response with its prefix, in pieces. A shared list is encoded once, and comes last: the fields of a message can have any order. */
-export function grpcFrame<Response>({ encode }: Pick<Method<never, Response>, 'encode'>, response: Response): Buffer[] {
-  const name = (response as Lists).kvs === undefined ? 'events' : 'kvs';
-  const items = (response as Lists)[name];
-  const isShared = items !== undefined && isSharedList(items);
-  const own = isShared ? { ...response, [name]: undefined } : response;
-  const frame = encode(newWriter().bool(false).fixed32(0), own).finish(true) as Buffer;
-  const list = isShared
-    ? encodingOf(items, 'grpc', () => encode(newWriter(), { [name]: items } as Response).finish() as Buffer)
-    : null;
-  frame.writeUInt32BE(frame.length + (list?.length ?? 0) - prefixBytes, 1);
-  return list === null ? [frame] : [frame, list];
+export function grpcFrame<Response>(
+  { encode }: Pick<Method<never, Response>, 'encode'>,
+  response: Response,
+): readonly Buffer[] {
+  const { kvs, events } = response as Lists;
+  const items = kvs ?? events;
+  if (items === undefined || !isSharedList(items)) return [withPrefix(encode, response, 0)];
+  const last = lastMessageOf<object, readonly Buffer[]>(items, 'grpc frame');
+  if (last.input === null || !hasSameFields(last.input, response as object)) {
+    last.input = response as object;
+    last.message = aroundSharedList(encode, response, kvs === undefined ? 'events' : 'kvs');
+  }
+  return last.message as readonly Buffer[];
+}
+
+type Encode<Response> = Method<never, Response>['encode'];
+
+function aroundSharedList<Response>(encode: Encode<Response>, response: Response, name: keyof Lists): Buffer[] {
+  const items = (response as Lists)[name] as readonly unknown[];
+  const list = encodingOf(items, 'grpc', () => encode(newWriter(), { [name]: items } as Response).finish() as Buffer);
+  const pieces = [withPrefix(encode, { ...response, [name]: undefined }, list.length), list];
+  return list.length < lastMessageBytesMax ? [Buffer.concat(pieces)] : pieces;
+}
+
+function withPrefix<Response>(encode: Encode<Response>, response: Response, followingBytes: number): Buffer {
+  const frame = encode(newWriter().bool(false).fixed32(0), response).finish(true) as Buffer;
+  frame.writeUInt32BE(frame.length + followingBytes - prefixBytes, 1);
+  return frame;
 }

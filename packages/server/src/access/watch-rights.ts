@@ -67,7 +67,7 @@ export class WatchRights {
 
   /** The owner's handle for a response of the replica; null: the watch was restarted since. */
   handleOf(replicaHandle: RequestHandle): RequestHandle | null {
-    if (this.#byHandle.size === 0) return replicaHandle;
+    if (this.#byReplicaHandle.size === 0) return replicaHandle;
     if (this.replicaHandleOf(replicaHandle) !== replicaHandle) return null;
     return this.#byReplicaHandle.get(replicaHandle)?.handle ?? replicaHandle;
   }

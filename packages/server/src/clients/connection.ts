@@ -95,6 +95,7 @@ export class ClientConnection implements RequestOwner {
       nowMs: () => host.nowMs(),
       turn: () => host.turn(),
       nextTurn: (run) => host.nextTurn(run),
+      awaitsLow: () => this.#paging.size > 0,
       onLow: () => {
         this.#askForPage();
         this.#inbox.read();
@@ -356,8 +357,8 @@ export class ClientConnection implements RequestOwner {
 
   /** Requests one page at a time for all watches, so that a client that keeps reading stays within its limit. */
   #askForPage(): void {
-    const [requestId] = this.#paging;
-    if (requestId === undefined) return;
+    if (this.#paging.size === 0) return;
+    const requestId = this.#paging.values().next().value as RequestId;
     this.#paging.delete(requestId);
     const handle = this.#source.find(requestId)?.handle;
     if (handle !== undefined) this.#host.requests.watchReady(handle);

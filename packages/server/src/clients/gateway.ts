@@ -20,6 +20,7 @@ import { foreignPage, Origins } from '../origins.ts';
 import { untilDrained } from '../poll.ts';
 import { originForm, pathOf } from '../request-path.ts';
 import type { OpenRequests } from '../requests.ts';
+import { ShortMessages } from './client-socket.ts';
 import { ClientConnection, goodbyeCloseCode, type ConnectionHost } from './connection.ts';
 import { MembersView } from './members.ts';
 import { SeenView } from './seen.ts';
@@ -54,6 +55,7 @@ export class ClientGateway implements ConnectionHost {
   #touched = new Set<ClientConnection>();
   readonly #members: MembersView;
   readonly #origins: Origins;
+  readonly #short: ShortMessages = new ShortMessages();
   readonly #seen: SeenView = new SeenView();
   /** Runs while there are connections to look at: an idle node is not woken up for nothing. */
   #checker: NodeJS.Timeout | undefined;
@@ -135,7 +137,7 @@ export class ClientGateway implements ConnectionHost {
       this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
         // The upgraded socket of an HTTP server is one of TCP or TLS, and counts what it reads.
         const heardBytes = (): number => (socket as Duplex & { readonly bytesRead?: number }).bytesRead ?? 0;
-        this.#connections.add(new ClientConnection(webSocket, this, heardBytes, caller));
+        this.#connections.add(new ClientConnection(this.#short.extend(webSocket, socket), this, heardBytes, caller));
         if (this.#checker !== undefined) return;
         this.#checkedAtMs = performance.now();
         this.#checker = setInterval(() => this.#check(), checkMs);

@@ -20,6 +20,8 @@ export interface OutboxOptions {
   readonly nextTurn: (run: () => void) => void;
   /** Called when the socket took something and {@link Outbox.low} is true. */
   readonly onLow: () => void;
+  /** False if nothing waits for `onLow`. Default: true. */
+  readonly awaitsLow?: () => boolean;
 }
 
 /**
@@ -131,7 +133,7 @@ export class Outbox {
         return;
       }
       const frame = (this.#begun ??= this.#nextFrame());
-      if (frame === null) return;
+      if (frame === null || this.#sendIfShort(frame)) return;
       // In pieces, so that a large message is seen to pass: the socket tells of each when it has taken it.
       const piece = frame.bytes.subarray(frame.at, frame.at + frameBytes);
       frame.at += piece.length;
@@ -140,6 +142,18 @@ export class Outbox {
       if (fin) this.#begun = null;
       this.#socket.send(piece, { binary: true, fin }, this.#onTaken);
     }
+  }
+
+  /** Sends the last frame to an empty socket without a callback. Too little can then be unsent for anything to wait for it. */
+  #sendIfShort({ bytes, at }: { readonly bytes: Uint8Array; readonly at: number }): boolean {
+    const socket = this.#socket;
+    const isLast = this.#small.length + this.#large.length + this.#frames.length === 0;
+    if (at > 0 || bytes.length >= frameBytes || !isLast || socket.sendShort === undefined) return false;
+    if (this.stuck || !this.low || socket.bufferedAmount > 0 || this.#options.awaitsLow?.() !== false) return false;
+    this.#begun = null;
+    this.#given.bytes += bytes.length;
+    socket.sendShort(bytes);
+    return true;
   }
 
   #goOnLater(): void {

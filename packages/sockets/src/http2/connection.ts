@@ -43,6 +43,13 @@ const streamIdMax = 2 ** 31 - 1;
 /** The client acknowledges this PING after it has read the first GOAWAY, and after the last stream that it opens. */
 const shutdownPing = Buffer.from('shutdown');
 const shutdownPingMsMax = 1_000;
+/**
+ * Go's gRPC client follows every DATA frame with this PING, unless one is outstanding, to estimate the bandwidth. Acknowledging it at once
+ * triples the system calls for a watch event. The estimate can only grow in a larger transfer, so the acknowledgement waits for one.
+ */
+const bandwidthPing = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
+const bandwidthPingMsMax = 5_000;
+const transferBytesMin = 32 * 1_024;
 const noBytes = Buffer.alloc(0);
 
 export interface Http2ConnectionOptions {
@@ -57,6 +64,7 @@ export interface Http2ConnectionOptions {
  * leave in one write. The package's README explains why this replaces `node:http2`.
  */
 export class Http2Connection implements StreamOwner {
+  static readonly #due: Http2Connection[] = [];
   readonly #socket: Duplex;
   readonly #options: Http2ConnectionOptions;
   readonly #streams = new NumberTable<ServerStream>();
@@ -84,6 +92,10 @@ export class Http2Connection implements StreamOwner {
   /** The streams that have something to send, in turn. */
   #scheduled: ServerStream[] = [];
   #isFlushDue = false;
+  /** The DATA sent since the last acknowledgement of a PING. */
+  #dataBytes = 0;
+  /** Runs while the acknowledgement of {@link bandwidthPing} waits. */
+  #pingTimer: NodeJS.Timeout | null = null;
   /** Since the connection last waited for the next turn. */
   #work = 0;
   #isYielding = false;
@@ -120,7 +132,10 @@ export class Http2Connection implements StreamOwner {
   }
 
   send(type: number, flags: number, streamId: number, payload: Buffer): void {
-    if (type === frameType.data) this.#sendWindow -= payload.length;
+    if (type === frameType.data) {
+      this.#sendWindow -= payload.length;
+      if ((this.#dataBytes += payload.length) >= transferBytesMin) this.#acknowledgeHeldPing();
+    }
     this.#output.push({ type, flags, streamId, payload });
     this.#outputBytes += frameHeaderBytes + payload.length;
     this.#flushSoon();
@@ -205,7 +220,7 @@ export class Http2Connection implements StreamOwner {
       case frameType.settings:
         return this.#onSettings(frame);
       case frameType.ping:
-        if ((frame.flags & flag.ack) === 0) this.send(frameType.ping, flag.ack, 0, frame.payload);
+        if ((frame.flags & flag.ack) === 0) this.#onPing(frame.payload);
         else if (frame.payload.equals(shutdownPing)) this.#refuseNewStreams();
         return;
       case frameType.windowUpdate:
@@ -216,6 +231,25 @@ export class Http2Connection implements StreamOwner {
       default:
       // PRIORITY is only advice, a client closes the connection itself after GOAWAY, and unknown types must be ignored.
     }
+  }
+
+  #onPing(payload: Buffer): void {
+    this.#acknowledgeHeldPing();
+    if (this.#dataBytes < transferBytesMin && payload.equals(bandwidthPing))
+      this.#pingTimer = setTimeout(() => this.#acknowledgeHeldPing(), bandwidthPingMsMax).unref();
+    else this.#acknowledgePing(payload);
+  }
+
+  #acknowledgeHeldPing(): void {
+    if (this.#pingTimer === null) return;
+    clearTimeout(this.#pingTimer);
+    this.#pingTimer = null;
+    this.#acknowledgePing(bandwidthPing);
+  }
+
+  #acknowledgePing(payload: Buffer): void {
+    this.#dataBytes = 0;
+    this.send(frameType.ping, flag.ack, 0, payload);
   }
 
   /** Undefined if the stream has closed, which the client may not know yet. */
@@ -315,22 +349,29 @@ export class Http2Connection implements StreamOwner {
   #flushSoon(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    process.nextTick(() => this.#guard(() => this.#flush()));
+    if (Http2Connection.#due.push(this) === 1) process.nextTick(Http2Connection.#flushDue);
   }
 
-  #flush(): void {
+  /** One callback flushes all connections, because one change can go to thousands. */
+  static #flushDue(this: void): void {
+    for (const connection of Http2Connection.#due.splice(0)) connection.#guard(connection.#flush);
+  }
+
+  readonly #flush = (): void => {
     if (this.#phase === 'closed') return;
     // Each round gives every stream one frame, so that a large response does not hold back the others.
     do {
       const round = this.#scheduled;
-      const [passed, served]: [ServerStream[], ServerStream[]] = [[], []];
+      const passed: ServerStream[] = [];
+      const served: ServerStream[] = [];
       this.#scheduled = [];
       for (const stream of round) {
         const hadRoom = this.sendRoom > 0;
         stream.isScheduled = false;
         if (stream.flush()) (hadRoom ? served : passed).push(stream);
       }
-      for (const stream of [...passed, ...served]) this.schedule(stream);
+      for (const stream of passed) this.schedule(stream);
+      for (const stream of served) this.schedule(stream);
     } while (this.#scheduled.length > 0 && this.sendRoom > 0);
     this.#writeOutput();
     this.#isFlushDue = false;
@@ -338,7 +379,7 @@ export class Http2Connection implements StreamOwner {
     // A socket that took everything at once reports no `drain`.
     if (this.#scheduled.length > 0 && this.sendRoom > 0) setImmediate(() => this.#flushSoon());
     this.#regulateInput();
-  }
+  };
 
   #writeOutput(): void {
     if (this.#output.length === 0) return;
@@ -366,6 +407,7 @@ export class Http2Connection implements StreamOwner {
   #end(): void {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
+    clearTimeout(this.#pingTimer ?? undefined);
     this.#writeOutput();
     const socket = this.#socket;
     if (!socket.destroyed) {
