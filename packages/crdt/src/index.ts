@@ -104,4 +104,5 @@ export { addDigest, valueDigest } from './digest.ts';
 export type { Digest } from './mixing.ts';
 export { withoutSeen } from './without-seen.ts';
 export { isOrphan, joinValues, knowsWrite, type Joined, type Side } from './join.ts';
+export { skippedDotsMin, undoStaleWrites } from './stale-writes.ts';
 export { prepareRemoteRemoval } from './remote-removal.ts';

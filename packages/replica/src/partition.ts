@@ -474,7 +474,8 @@ export class Partition implements OfflineCore {
       this.proposals.resigned();
       this.links.resigned();
       const { commit, lastIndex } = this.raft.status();
-      if (lastIndex > commit) recordResignation(this.turn, this.id, { term: this.#ledTerm, commit });
+      if (lastIndex > commit && this.state.header.dotTerm === undefined)
+        recordResignation(this.turn, this.id, { term: this.#ledTerm, commit });
     }
     if (!wasLeader && isLeader) {
       this.#ledTerm = this.raft.status().term;

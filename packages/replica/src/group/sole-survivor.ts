@@ -14,7 +14,10 @@ interface Resignation {
 
 const resignationLayout = record<Resignation>({ term: count, commit: count });
 
-/** The stored commit index lags, so without this record a sole survivor cannot tell which of its last entries were acknowledged. */
+/**
+ * The stored commit index lags, so without this record a sole survivor cannot tell which of its last entries were acknowledged. Only a
+ * partition that does not skip dots yet needs to know (`state/regions/skipped-dots.ts`).
+ */
 export function recordResignation({ store }: Turn, id: PartitionId, resignation: Resignation): void {
   store.put(raftKeys(id).resignation, encoded(resignationLayout, resignation));
 }

@@ -166,7 +166,7 @@ export class RegionLinks {
       case 'clock':
         return this.outbound.receive(from, message);
       case 'digestsAsk':
-        if (!this.#returns.isFallen(from)) this.#answers.answer(from, message);
+        if (!this.#returns.isFallen(from) && !this.#partition.proposals.isLogOver) this.#answers.answer(from, message);
         return;
       case 'purgesAsk':
       case 'keysAsk':
@@ -257,6 +257,8 @@ export class RegionLinks {
   passOn(): void {
     if (!this.#partition.isLeader) return;
     this.#returns.tick();
+    // The last entries of such a log may never have been committed.
+    if (this.#partition.proposals.isLogOver) return;
     this.#logSender.flush(this.#isAwaited);
     if (this.#partition.turn.options.linkHasLog) this.#publisher.flush();
   }

@@ -63,7 +63,7 @@ function commandOf({ state, writes }: Partition, { operation, id: first }: Secon
   if (operation.kind === 'purge') return { kind: 'purge', id: nextId(), key };
   const value = valueAt(state, key);
   const request = operation.kind === 'update' ? updateRequestOf(operation.change) : ({ type: 'delete' } as const);
-  const remover = { dot: state.values.nextDot(), isLocal: isLocalWrite.bind(null, state) };
+  const remover = { dot: state.values.own.nextDot(), isLocal: isLocalWrite.bind(null, state) };
   const ops = value === null || request === null ? [] : prepareRemoteRemoval(value, request, remover);
   return ops.length === 0 && idempotency === undefined ? null : { kind: 'removeRemote', id: nextId(), key, ops };
 }

@@ -109,6 +109,8 @@ export interface StateHeader {
   ahead?: MergedAhead | undefined;
   /** The regions that this state must be compared with, each with the Raft index of the request (`regions/uncompared.ts`). */
   uncompared?: ReadonlyMap<RegionId, number> | undefined;
+  /** The Raft term that `lastDot` belongs to (`regions/skipped-dots.ts`). Only in a finalized partition that knows other regions. */
+  dotTerm?: number | undefined;
 }
 
 /** Anti-entropy has merged values that the state's own log positions may not cover yet (I13). */
@@ -186,7 +188,10 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
   };
 }
 
-type TaggedFields = Pick<StateHeader, 'clusterVersion' | 'voters' | 'revisionBeforeRestore' | 'ahead' | 'uncompared'>;
+type TaggedFields = Pick<
+  StateHeader,
+  'clusterVersion' | 'voters' | 'revisionBeforeRestore' | 'ahead' | 'uncompared' | 'dotTerm'
+>;
 
 const taggedFields = tagged<TaggedFields>({
   clusterVersion: [1, clusterVersionLayout],
@@ -194,6 +199,7 @@ const taggedFields = tagged<TaggedFields>({
   ahead: [8, record<MergedAhead>({ positions: positionsLayout, index: count })],
   uncompared: [9, map(region, count)],
   revisionBeforeRestore: [6, count],
+  dotTerm: [10, count],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

@@ -172,6 +172,8 @@ export class Proposals implements ProposalQueue {
     const ends = this.#leaseEnds;
     if (ends.isNew && ends.catchUp()) this.#releaseFences();
     if (ends.isRunning && !ends.isNew && !ends.step()) this.#releaseHeldBack();
+    // Until this term has committed an entry, a later leader may commit entries of earlier terms under the dots that this term skips.
+    if (state.header.dotTerm !== undefined && state.header.term < this.#partition.currentTerm) return;
     if (this.#outbox.length === 0 || this.#gathering.isWorthWaiting(this.#outboxOperations, turn.now.monoMs)) return;
     const { batchBytesMax, batchCommandsMax } = turn.options.limits;
     let at = 0;

@@ -49,7 +49,8 @@ export function collect(account: Account, others: readonly Account[]): Account {
   for (const { name, given } of others) {
     const all = given.get(own) ?? 0n;
     const before = received.get(dotToText(name)) ?? 0n;
-    if (all === before) continue;
+    // A sole survivor may have shown a transfer that was never committed. Once it is spent, it cannot be taken back.
+    if (all === before || left + all < before) continue;
     left += all - before;
     received.set(dotToText(name), all);
   }

@@ -50,24 +50,27 @@ it.each<[string, RegionsOptions]>([
 });
 
 it.each([
-  [3, 3],
-  [5, 1],
-])('%i uncommitted writes of a deposed leader do not displace the %i of its successor', (stale, real) => {
-  const world = started(2, { nodes: [3, 1] });
-  const r1 = world.world('r1');
-  world.ask('r1', { kind: 'transferLeadership', partition: 0, to: nodeId('n1') }, { client: 'operator' });
-  world.ask('r1', add(10_000));
-  world.run(1_000);
-  r1.passes = (from) => from !== 'n1';
-  for (let i = 0; i < stale; i++) world.call('r1', add(1), { client: `stale${i}` });
-  world.until(() => r1.replica('n1').status().partitions[0]?.role !== 'leader');
-  world.run(20);
-  r1.passes = () => true;
-  surviveWithout(world, [add(100), ...Array.from({ length: real - 1 }, (_, i) => addElement('s', `${i}`))]);
-  healed(world);
-  expect(totals(world)).toEqual([10_100, 10_100]);
-  expect(elements(world, 'r1', 's') ?? []).toHaveLength(real - 1);
-});
+  [3, 3, []],
+  [5, 1, ['r1', 'r2']],
+])(
+  '%i uncommitted writes of a deposed leader do not displace the %i of its successor (not finalized: %j)',
+  (stale, real, upgraded) => {
+    const world = started(2, { nodes: [3, 1], upgraded });
+    const r1 = world.world('r1');
+    world.ask('r1', { kind: 'transferLeadership', partition: 0, to: nodeId('n1') }, { client: 'operator' });
+    world.ask('r1', add(10_000));
+    world.run(1_000);
+    r1.passes = (from) => from !== 'n1';
+    for (let i = 0; i < stale; i++) world.call('r1', add(1), { client: `stale${i}` });
+    world.until(() => r1.replica('n1').status().partitions[0]?.role !== 'leader');
+    world.run(20);
+    r1.passes = () => true;
+    surviveWithout(world, [add(100), ...Array.from({ length: real - 1 }, (_, i) => addElement('s', `${i}`))]);
+    healed(world);
+    expect(totals(world)).toEqual([10_100, 10_100]);
+    expect(elements(world, 'r1', 's') ?? []).toHaveLength(real - 1);
+  },
+);
 
 it('a leader that survives keeps a write that it acknowledged just before the crash', () => {
   const world = started(2, { nodes: [3, 1] });

@@ -26,7 +26,7 @@ export const remoteRemovals: Writes<RemoveRemoteCommand> = {
     fields: { id: commandId, key: text, ops: list<Operation>({ write: encodeOperation, read: decodeOperation }) },
     answer(machine, { key, ops }) {
       for (const prepared of ops) {
-        const op = { ...prepared, dot: machine.values.nextDot() };
+        const op = { ...prepared, dot: machine.values.own.nextDot() };
         if (isStillDue(machine, key, op)) machine.values.writePrepared(key, op);
       }
       return { kind: 'applied', stamp: null };

@@ -1,14 +1,15 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
-import type { Operation } from '@skerry/crdt';
+import type { Dot, Operation } from '@skerry/crdt';
 import { isFinalized } from '../cluster-version.ts';
 import type { Note } from '../history/note.ts';
 import type { PurgedKey } from '../history/purged-key.ts';
 import { attachmentDots } from '../legacy/attachments.ts';
 import type { StateHeader } from '../header.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { EntryListWriter, type Effect, type RegionEntry } from './region-entry.ts';
+import { EntryListWriter, type Effect, type RegionEntry, type SequenceRange } from './region-entry.ts';
 import { originOf, originState, type OriginState, type RegionLog } from './region-log.ts';
 import type { Positions } from './region-record.ts';
+import { dotsToSkip } from './skipped-dots.ts';
 import type { Whole } from './whole.ts';
 
 /** Where in which log an effect stands. */
@@ -33,6 +34,7 @@ export class OwnLog {
   #whole: Whole | undefined;
   #purge: PurgedKey | undefined;
   #leased: number[] | undefined;
+  #skipped: SequenceRange | undefined;
 
   constructor(log: RegionLog, { header, region, partition }: MachineParts) {
     this.#log = log;
@@ -52,6 +54,28 @@ export class OwnLog {
     header.origin = originOf(this.#region, this.#partition, founder);
     header.origins.set(header.origin, originState(this.#region));
     header.replicaRegions.set(header.origin, this.#region);
+  }
+
+  /** The dot of the next consistent write. */
+  nextDot(): Dot {
+    const header = this.#header;
+    return { replica: header.origin, sequence: header.lastDot + dotsToSkip(header) + 1 };
+  }
+
+  /** A write has taken {@link nextDot}. */
+  useDot(): void {
+    this.#skipDots();
+    this.#header.lastDot++;
+  }
+
+  #skipDots(): void {
+    const header = this.#header;
+    const count = dotsToSkip(header);
+    if (count === 0) return;
+    this.#skipped = { from: header.lastDot + 1, to: header.lastDot + count };
+    header.context.addRange(header.origin, this.#skipped.from, this.#skipped.to);
+    header.lastDot += count;
+    header.dotTerm = header.term;
   }
 
   /** `isLeased`: other regions delete the value if they evict this one. */
@@ -80,9 +104,12 @@ export class OwnLog {
   endCommand(note: Note | null): void {
     const whole = this.#whole;
     if (this.#isEmpty && whole === undefined) return;
+    // The range goes into the term's first entry even if that has no dot. A survivor with stale writes is past that position, so it
+    // learns of the range only by anti-entropy, which also undoes those writes.
+    this.#skipDots();
     if (this.#header.regions.size > 0) this.#entries.add(this.#entry(note));
     this.#entryCount++;
-    this.#whole = this.#purge = this.#leased = undefined;
+    this.#whole = this.#purge = this.#leased = this.#skipped = undefined;
     this.#isEmpty = true;
     if (this.#effects.length > 0) this.#effects = [];
     if (this.#settled.length > 0) this.#settled = [];
@@ -91,13 +118,21 @@ export class OwnLog {
   #entry(note: Note | null): RegionEntry {
     const entry = { effects: this.#effects, settled: this.#settled, whole: this.#whole };
     const isNoted = note !== null && this.#effects.length > 0;
-    if (!isNoted && this.#purge === undefined && this.#leased === undefined) return entry;
-    const fields = { note: isNoted ? note : undefined, purge: this.#purge, leased: this.#leased };
+    if (!isNoted && this.#purge === undefined && this.#leased === undefined && this.#skipped === undefined)
+      return entry;
+    const fields = {
+      note: isNoted ? note : undefined,
+      purge: this.#purge,
+      leased: this.#leased,
+      skipped: this.#skipped,
+    };
     if (isFinalized(this.#header.clusterVersion)) return { ...entry, fields };
     return { ...entry, settled: [...entry.settled, ...attachmentDots(fields)] };
   }
 
   end(): void {
+    const header = this.#header;
+    if (header.regions.size > 0 && isFinalized(header.clusterVersion)) header.dotTerm ??= header.term;
     const own = this.#own();
     // Written before this region knew of another one: those may stand in one batch with what is written after.
     const unlogged = this.#entryCount - this.#entries.count;

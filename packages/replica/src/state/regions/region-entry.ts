@@ -1,10 +1,10 @@
-import { ByteReader, ByteWriter } from '@skerry/base';
+import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
 import { decodeDot, decodeOperation, encodeDot, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
 import { readList } from '../fields.ts';
 import { lastWhole, type Whole } from './whole.ts';
 import { noteLayout, type Note } from '../history/note.ts';
 import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
-import { count, list } from '../record.ts';
+import { count, list, type Field } from '../record.ts';
 import { tagged } from '../tagged.ts';
 
 /** One operation on one key, with its final stamp: what takes effect in every region. */
@@ -19,12 +19,31 @@ export interface EntryFields {
   readonly purge?: PurgedKey | undefined;
   /** The effects whose values a lease of the writing region will delete, by the sequence numbers of their dots. */
   readonly leased?: readonly number[] | undefined;
+  /** The dots of this log that no committed write has (`skipped-dots.ts`). */
+  readonly skipped?: SequenceRange | undefined;
 }
+
+/** Both ends are included. */
+export interface SequenceRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+const rangeLayout: Field<SequenceRange> = {
+  write: (w, { from, to }) => w.varint(from - 1).varint(to - from),
+  read(r) {
+    const from = r.varint() + 1;
+    const to = from + r.varint();
+    if (!Number.isSafeInteger(to)) throw new DecodeError('a range of dots exceeds a safe integer');
+    return { from, to };
+  },
+};
 
 const entryFields = tagged<EntryFields>({
   note: [1, noteLayout],
   purge: [2, purgedKeyLayout],
   leased: [3, list(count)],
+  skipped: [4, rangeLayout],
 });
 
 /** Precedes the tagged fields. Version 0.3 reads it as an empty `whole`, and then rejects the entry for the bytes that are left. */

@@ -7,10 +7,15 @@ import {
   partOf,
   stampAfter,
   stampMax,
+  undoStaleWrites,
   valueStamp,
   withoutSeen,
+  type Discarded,
   type Joined,
+  type Value,
 } from '@skerry/crdt';
+import { isFinalized } from '../cluster-version.ts';
+import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Machine } from '../machine.ts';
 import type { JoinedValues, MergedValues } from '../regions/region-changes.ts';
@@ -33,10 +38,12 @@ export function join(machine: State, given: JoinedValues): void {
     if (!owns(key)) continue;
     const current = values.read(key);
     const theirs = bytes === null ? null : decodeExchanged(bytes);
-    const joined = joinValues(
-      { value: current?.value ?? null, seen: seenHere(key), collected: header.collected },
-      { value: theirs?.value ?? null, seen: seenThere(key), collected: given.collected },
+    const sides = withoutStaleEffects(header, given, { own: current?.value ?? null, other: theirs?.value ?? null });
+    const { state, discarded } = joinValues(
+      { value: sides.own, seen: seenHere(key), collected: header.collected },
+      { value: sides.other, seen: seenThere(key), collected: given.collected },
     );
+    const joined = { state, discarded: [...sides.discarded, ...discarded] };
     const register = partOf(current?.value ?? null, 'register');
     const next = partOf(joined.state, 'register');
     if (register !== null && (next === null || compareStamps(next.stamp, register.stamp) < 0)) {
@@ -61,6 +68,26 @@ export function join(machine: State, given: JoinedValues): void {
     }
     take(machine, { key, current, theirs, joined }, given);
   }
+}
+
+interface Sides {
+  readonly own: Value | null;
+  readonly other: Value | null;
+}
+
+/** Either side may have writes of a sole survivor that were never committed. */
+function withoutStaleEffects(
+  header: StateHeader,
+  { context }: JoinedValues,
+  { own, other }: Sides,
+): Sides & { readonly discarded: readonly Discarded[] } {
+  const discarded: Discarded[] = [];
+  if (!isFinalized(header.clusterVersion)) return { own, other, discarded };
+  return {
+    own: undoStaleWrites(own, { confirmed: header.context, other, seen: context, discarded }),
+    other: undoStaleWrites(other, { confirmed: context, other: own, seen: header.context, discarded }),
+    discarded,
+  };
 }
 
 /** Each side has applied every delete that the other one has forgotten. */

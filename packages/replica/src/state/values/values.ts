@@ -161,7 +161,8 @@ export class Values {
     const value = this.read(key)?.value ?? null;
     const type = valueType(value);
     return (
-      (type === null || type === request.type) && isRefused(value, request, { dot: this.nextDot(), home: this.#home })
+      (type === null || type === request.type) &&
+      isRefused(value, request, { dot: this.own.nextDot(), home: this.#home })
     );
   }
 
@@ -187,14 +188,13 @@ export class Values {
     lease: string | Holding | null,
     promised: Stamp | null = null,
   ): WriteResult {
-    const { header } = this.#parts;
     const current = this.read(key);
     const isLate = promised !== null && current !== null && compareStamps(valueStamp(current.value), promised) >= 0;
     const stamp = promised === null || isLate ? this.nextStamp() : promised;
     let op: Operation | null;
     try {
       op = prepareOperation(current?.value ?? null, request, {
-        dot: this.nextDot(),
+        dot: this.own.nextDot(),
         stamp,
         limits: promised === null ? this.#limits : { ...this.#limits, valueBytesMax: Number.MAX_SAFE_INTEGER },
         home: this.#home,
@@ -205,15 +205,15 @@ export class Values {
       throw error;
     }
     if (op === null) return { kind: 'applied', stamp: current === null ? stamp : valueStamp(current.value) };
-    header.lastDot++;
+    this.own.useDot();
     const isLeased = request.type === 'register' && this.#endsWithLease(lease, current);
     this.own.add(key, op, isLeased);
     return { kind: 'applied', stamp: valueStamp(this.#apply(key, op, { current, lease, isLeased }).value) };
   }
 
-  /** A consistent write whose operation is already prepared, with {@link nextDot}. */
+  /** A consistent write whose operation is already prepared, with {@link OwnLog.nextDot}. */
   writePrepared(key: string, op: Operation): void {
-    this.#parts.header.lastDot++;
+    this.own.useDot();
     this.own.add(key, op);
     this.#apply(key, op, { current: this.read(key) });
   }
@@ -319,11 +319,6 @@ export class Values {
     if (request !== null) this.write(key, request, null);
   }
 
-  nextDot(): Dot {
-    const { origin, lastDot } = this.#parts.header;
-    return { replica: origin, sequence: lastDot + 1 };
-  }
-
   /** Its dot is settled already; other regions need not know it. */
   settle(dot: Operation['dot']): void {
     this.#parts.header.context.add(dot);
@@ -339,6 +334,8 @@ export class Values {
     const { header } = this.#parts;
     const isByNames = goesByNames(header);
     const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
+    const skipped = entry.fields?.skipped;
+    if (skipped !== undefined) header.context.addRange(at.origin, skipped.from, skipped.to);
     const leasedDots = leased === undefined ? null : new Set(leased);
     this.history.endRevision();
     this.history.note = note;
