@@ -29,23 +29,29 @@ function forget(world: RegionsWorld, region: string, key: string): void {
 }
 
 it.each([
-  ['fewer', 1],
-  ['more', 5],
-])('I12: what r2 has of r1 stays when r1 is put back, and writes %s entries alone than it lost', (_, writes) => {
-  const world = started(2);
-  const restore = backUp(world);
-  const keys = ['a', 'b', 'c'];
-  for (const key of keys) world.ask('r1', set(key, 'shared'));
-  restore();
-  evict(world, 'r2', 'r1');
-  for (let i = 0; i < writes; i++) world.ask('r1', set(`alone${i}`, '1'));
-  world.run(100);
-  forget(world, 'r2', 'by-r2');
-  healed(world);
-  expect(keys.map((key) => shown(world, key))).toEqual(keys.map(() => ['shared', 'shared']));
-  const ledger = world.ask('r1', { kind: 'conflicts', prefix: 'alone0', limit: 10 });
-  expect(ledger).toMatchObject({ entries: [{ key: 'alone0' }] });
-});
+  ['fewer', 1, []],
+  ['more', 5, ['r1', 'r2']],
+])(
+  'I12: what r2 has of r1 stays when r1 is put back, and writes %s entries alone than it lost',
+  (_, writes, upgraded) => {
+    const world = started(2, { upgraded });
+    const restore = backUp(world);
+    const keys = ['a', 'b', 'c'];
+    for (const key of keys) world.ask('r1', set(key, 'shared'));
+    restore();
+    evict(world, 'r2', 'r1');
+    for (let i = 0; i < writes; i++) world.ask('r1', set(`alone${i}`, '1'));
+    world.run(100);
+    forget(world, 'r2', 'by-r2');
+    healed(world);
+    expect(keys.map((key) => shown(world, key))).toEqual(keys.map(() => ['shared', 'shared']));
+    // In a finalized cluster, the new term has skipped the dots that r2 has.
+    const ledger = world.ask('r1', { kind: 'conflicts', prefix: 'alone0', limit: 10 });
+    expect({ ledger, alone: shown(world, 'alone0') }).toMatchObject(
+      upgraded.length === 0 ? { alone: ['1', '1'] } : { ledger: { entries: [{ key: 'alone0' }] } },
+    );
+  },
+);
 
 it('I9, I11: a region that wrote nothing since its backup drops what was deleted and forgotten since', () => {
   const world = started(2);
