@@ -22,6 +22,7 @@ catalog:
   fast-check: ^4.10.2
   fastify: ^5.12.8
   github-slugger: ^2.0.0
+  grpc-js-1.13: npm:@grpc/grpc-js@1.13.7
   ignore: ^7.0.5
   lmdb: ^3.5.6
   lossless-json: ^4.3.3
