@@ -1,6 +1,6 @@
 /** A wave starts this long after the one before, or once it is full. */
-const waveMs = 50;
-const callsMax = 32;
+const waveMs = 100;
+const callsMax = 64;
 /** A smaller wave was not worth its wait, so the calls of the next second start at once. */
 const callsMin = 3;
 const pauseMs = 1_000;

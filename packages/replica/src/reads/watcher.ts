@@ -21,11 +21,16 @@ const sharedPagesMax = 4;
 export function sharedEvents<Event>(events: readonly Event[], news: readonly News<unknown>[]): readonly Event[] {
   const pages = news.at(-1)?.pages ?? null;
   if (pages === null) return events;
-  for (const page of pages)
-    if (page.length === events.length && page.every((event, at) => event === events[at])) return page as Event[];
+  for (const page of pages) if (areIdentical(page, events)) return page as Event[];
   shareList(events);
   if (pages.push(events) > sharedPagesMax) pages.shift();
   return events;
+}
+
+function areIdentical(a: readonly unknown[], b: readonly unknown[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false;
+  return true;
 }
 
 /** The log entry that some news come from. */

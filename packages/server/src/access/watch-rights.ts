@@ -94,7 +94,7 @@ export class WatchRights {
   }
 
   delivered(handle: RequestHandle, { reset }: WatchPage): void {
-    const watch = this.#byHandle.get(handle);
+    const watch = reset === undefined ? undefined : this.#byHandle.get(handle);
     if (watch === undefined) return;
     watch.isInState = reset === 'more';
     this.#restartIfDue(watch);

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { writeNow } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 
 /** What a connection needs of its WebSocket. */
@@ -37,7 +38,7 @@ export class ShortMessages {
 
   /** `webSocket` must not compress, because `ws` would then queue frames, which these would overtake. */
   extend(webSocket: WebSocket, socket: Duplex): ClientSocket {
-    return Object.assign(webSocket, { sendShort: (data: Uint8Array) => void socket.write(this.#frameOf(data)) });
+    return Object.assign(webSocket, { sendShort: (data: Uint8Array) => writeNow(socket, this.#frameOf(data)) });
   }
 
   #frameOf(data: Uint8Array): Buffer {

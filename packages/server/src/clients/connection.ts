@@ -140,7 +140,7 @@ export class ClientConnection implements RequestOwner {
   /** Sends the responses of this turn. */
   flush(): void {
     this.#outbox.flush();
-    if (this.#outbox.low) this.#askForPage();
+    if (this.#paging.size > 0 && this.#outbox.low) this.#askForPage();
     if (this.#stopping) this.#leaveIfIdle();
   }
 
@@ -167,7 +167,7 @@ export class ClientConnection implements RequestOwner {
         this.goodbye('SLOW_CONSUMER', `the client read nothing for ${slowConsumerMs} ms`);
       return;
     }
-    if (this.#outbox.low) this.#askForPage();
+    if (this.#paging.size > 0 && this.#outbox.low) this.#askForPage();
     const bytes = this.#heardBytes();
     // A part of a large frame, that takes long to come.
     if (bytes !== this.#bytesSeen) this.#heard();

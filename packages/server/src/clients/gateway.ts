@@ -43,6 +43,8 @@ export interface ClientGatewayOptions {
 
 /** How often connections are looked at. */
 const checkMs = 250;
+/** With this many connections, one check in three is enough. A revoked token still loses its connection within a second. */
+const manyConnections = 500;
 /** ws refuses a frame by its header above this many times the limit; below, the client is told by a goodbye. */
 const frameSlack = 2;
 const paths: ReadonlySet<string> = new Set(['/', '/v1/ws']);
@@ -60,6 +62,7 @@ export class ClientGateway implements ConnectionHost {
   /** Runs while there are connections to look at: an idle node is not woken up for nothing. */
   #checker: NodeJS.Timeout | undefined;
   #checkedAtMs = 0;
+  #checkCount = 0;
   #turn = 0;
   /** Somebody asked for the number of this turn, so the next one gets another. */
   #turnEnds = false;
@@ -303,7 +306,7 @@ export class ClientGateway implements ConnectionHost {
     // After a pause of this process, what the clients sent meanwhile has not been read yet: look again next time.
     const paused = nowMs - this.#checkedAtMs > 2 * checkMs;
     this.#checkedAtMs = nowMs;
-    if (paused) return;
+    if (paused || (this.#connections.size >= manyConnections && ++this.#checkCount % 3 !== 0)) return;
     for (const connection of this.#connections) connection.check(nowMs);
   }
 }

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { NumberTable } from '@skerry/base';
+import { writeNow } from '../write-now.ts';
 import {
   checkFrame,
   contentOf,
@@ -383,7 +384,7 @@ export class Http2Connection implements StreamOwner {
 
   #writeOutput(): void {
     if (this.#output.length === 0) return;
-    if (this.#socket.writable) this.#socket.write(encodeFrames(this.#output));
+    if (this.#socket.writable) writeNow(this.#socket, encodeFrames(this.#output));
     this.#output = [];
     this.#outputBytes = 0;
   }

@@ -1,0 +1,33 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Waves } from './waves.ts';
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
+afterEach(() => void vi.useRealTimers());
+
+/** The time at which each of `count` calls starts, if they arrive `gapMs` apart. */
+function startTimes(count: number, gapMs: number): number[] {
+  const waves = new Waves();
+  const zeroMs = performance.now();
+  const times: number[] = [];
+  const start = (): void => void times.push(performance.now() - zeroMs);
+  for (let call = 0; call < count; call++) {
+    if (!waves.holds(start)) start();
+    vi.advanceTimersByTime(gapMs);
+  }
+  vi.runAllTimers();
+  return times;
+}
+
+test('the calls of a fleet start together, at most 50 ms after they arrive', () => {
+  const times = startTimes(100, 5);
+  expect([times.length, new Set(times).size]).toEqual([100, 11]);
+  expect(Math.max(...times.map((timeMs, call) => timeMs - 5 * call))).toBe(50);
+});
+
+test('a call that has no company does not wait', () => {
+  expect(startTimes(3, 60)).toEqual([0, 60, 120]);
+});
+
+test('after a wave that was too small, calls do not wait for a second', () => {
+  expect(startTimes(6, 30)).toEqual([0, 50, 60, 90, 120, 150]);
+});
