@@ -8,7 +8,7 @@ import {
   type NodeStatus,
   type RequestHandle,
 } from '@skerry/replica';
-import { type ServerTls } from '@skerry/sockets';
+import { listenBacklog, type ServerTls } from '@skerry/sockets';
 import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from './admin/face.ts';
 import { KeptRules } from './access/kept-rules.ts';
@@ -234,7 +234,7 @@ export class NodeServer {
   async listen(peerListener: PeerListener): Promise<Urls & FrontEndUrls> {
     const { config } = this.#parts;
     this.#peerListener = peerListener;
-    await this.#http.app.listen({ host: config.host, port: config.clientPort });
+    await this.#http.app.listen({ host: config.host, port: config.clientPort, backlog: listenBacklog });
     await this.#admin.listen({ host: config.host, port: config.adminPort });
     const ports = { client: this.#http.app.server, peer: peerListener.port, admin: this.#admin.server };
     const urls = advertisedUrls(this.#parts, ports);

@@ -8,7 +8,7 @@ export { Http1Shutdown } from './http1-shutdown.ts';
 export { encodeHeaders } from './http2/hpack.ts';
 export type { Http2Stream, Http2StreamListener } from './http2/stream.ts';
 export { limitFrames } from './frame-limit.ts';
-export { isPortFree, listen, makeServer, portOf, type ServerTls } from './listen.ts';
+export { isPortFree, listen, listenBacklog, makeServer, portOf, type ServerTls } from './listen.ts';
 export { forwardUpgrade, type IncomingUpgrade } from './forward.ts';
 export {
   locateNode,

@@ -32,12 +32,18 @@ export function makeServer(
   return server;
 }
 
+/**
+ * Connections that may wait to be accepted; the kernel lowers this to its own limit. Node accepts one connection per turn, and with its
+ * default of 511, the rest of a burst would retry only after one, three and seven seconds.
+ */
+export const listenBacklog = 65_535;
+
 /** Resolves to the port, which is a free one for 0; rejects with the operating system's error. */
 export async function listen(
   server: Server,
   { host, port }: { readonly host: string; readonly port: number },
 ): Promise<number> {
-  server.listen(port, host);
+  server.listen(port, host, listenBacklog);
   await once(server, 'listening');
   return portOf(server);
 }

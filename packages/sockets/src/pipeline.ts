@@ -5,6 +5,8 @@ import type { Socket } from 'node:net';
 const atOnceMax = 16;
 /** Requests that wait for their turn; at so many the connection is not read until half of them had it. */
 const waitingMax = 64;
+/** Requests of all connections that begin in one turn. Thousands can arrive together, and handling them all would delay heartbeats. */
+const startsPerTurn = 128;
 
 /**
  * The requests of one connection. HTTP lets a caller send the next ones ahead of the answers, and read no answer: 5,000
@@ -67,13 +69,16 @@ export interface PipelinesOptions {
 export class Pipelines {
   readonly #options: PipelinesOptions;
   readonly #pipelines = new WeakMap<Socket, Pipeline>();
+  /** The requests that have begun in this turn, and those that wait for a later one. */
+  #startedCount = 0;
+  readonly #deferred: (() => void)[] = [];
 
   constructor(options: PipelinesOptions) {
     this.#options = options;
   }
 
   /** Resolves when the request may be carried out. */
-  enter(socket: Socket, response: ServerResponse): Promise<void> {
+  async enter(socket: Socket, response: ServerResponse): Promise<void> {
     const { unreadMsMax, onCutOff } = this.#options;
     response.setTimeout(unreadMsMax, () => {
       // Nothing was sent or read meanwhile; but the caller may be the one who waits.
@@ -83,6 +88,20 @@ export class Pipelines {
     });
     const pipeline = this.#pipelines.get(socket) ?? new Pipeline(socket);
     this.#pipelines.set(socket, pipeline);
-    return pipeline.enter(response);
+    await pipeline.enter(response);
+    if (this.#startedCount === 0) setImmediate(this.#nextTurn);
+    if (this.#startedCount++ < startsPerTurn) return;
+    await new Promise<void>((resolve) => {
+      this.#deferred.push(() => {
+        if (!socket.destroyed) resolve();
+      });
+    });
   }
+
+  readonly #nextTurn = (): void => {
+    const starts = this.#deferred.splice(0, startsPerTurn);
+    this.#startedCount = starts.length;
+    if (starts.length > 0) setImmediate(this.#nextTurn);
+    for (const start of starts) start();
+  };
 }

@@ -21,6 +21,7 @@ import { untilDrained } from '../poll.ts';
 import { originForm, pathOf } from '../request-path.ts';
 import type { OpenRequests } from '../requests.ts';
 import { ShortMessages } from './client-socket.ts';
+import { Announcer } from './announcer.ts';
 import { ClientConnection, goodbyeCloseCode, type ConnectionHost } from './connection.ts';
 import { MembersView } from './members.ts';
 import { SeenView } from './seen.ts';
@@ -47,6 +48,8 @@ const checkMs = 250;
 const manyConnections = 500;
 /** ws refuses a frame by its header above this many times the limit; below, the client is told by a goodbye. */
 const frameSlack = 2;
+/** Thousands of clients can say hello in one turn, and writing to all their sockets at once would delay heartbeats. */
+const flushesAtOnce = 256;
 const paths: ReadonlySet<string> = new Set(['/', '/v1/ws']);
 
 /** All clients that are connected by WebSocket. */
@@ -54,8 +57,10 @@ export class ClientGateway implements ConnectionHost {
   readonly #options: ClientGatewayOptions;
   readonly #sockets: WebSocketServer;
   readonly #connections = new Set<ClientConnection>();
-  #touched = new Set<ClientConnection>();
+  readonly #touched = new Set<ClientConnection>();
+  #isFlushDue = false;
   readonly #members: MembersView;
+  readonly #announcer = new Announcer((run) => this.nextTurn(run));
   readonly #origins: Origins;
   readonly #short: ShortMessages = new ShortMessages();
   readonly #seen: SeenView = new SeenView();
@@ -150,10 +155,13 @@ export class ClientGateway implements ConnectionHost {
 
   /** Answers of the turn have been handed out: one frame per connection that has any. */
   endTurn(): void {
-    if (this.#touched.size === 0) return;
-    const touched = this.#touched;
-    this.#touched = new Set();
-    for (const connection of touched) connection.flush();
+    let left = Math.min(this.#touched.size, flushesAtOnce);
+    for (const connection of this.#touched) {
+      if (left-- === 0) return this.#flushSoon();
+      this.#touched.delete(connection);
+      this.#announcer.update(connection);
+      connection.flush();
+    }
   }
 
   /** The directory, a role or a leader changed. */
@@ -166,7 +174,6 @@ export class ClientGateway implements ConnectionHost {
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
     this.#members.setRegions(entries);
     this.#sendMembers();
-    for (const connection of this.#connections) connection.updateFeatures();
   }
 
   features(): ServerMessage {
@@ -257,7 +264,7 @@ export class ClientGateway implements ConnectionHost {
 
   touched(connection: ClientConnection): void {
     // What a connection says outside a turn's answers (refusals) is sent at the end of this turn, too.
-    if (this.#touched.size === 0) setImmediate(() => this.endTurn());
+    this.#flushSoon();
     this.#touched.add(connection);
   }
 
@@ -290,6 +297,15 @@ export class ClientGateway implements ConnectionHost {
     });
   }
 
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    setImmediate(() => {
+      this.#isFlushDue = false;
+      this.endTurn();
+    });
+  }
+
   #stopChecking(): void {
     clearInterval(this.#checker);
     this.#checker = undefined;
@@ -297,8 +313,7 @@ export class ClientGateway implements ConnectionHost {
 
   #sendMembers(): void {
     if (this.#connections.size === 0) return;
-    const frame = encodeFrame([this.#members.message]);
-    for (const connection of this.#connections) connection.sendFrame(frame);
+    this.#announcer.announce(encodeFrame([this.#members.message]), this.#connections);
   }
 
   #check(): void {
