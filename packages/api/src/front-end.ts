@@ -61,7 +61,10 @@ export interface FrontEndCaller {
   /**
    * Sends an operation through the node's request path, which applies admission control, access rules, rate limits and the audit
    * log. The host gives a write its ID. `receiver` is never called before this returns; it gets one response, or for a watch, pages
-   * until an error or {@link FrontEndCall.cancel}. A null `timeoutMs` waits without a limit.
+   * until an error or {@link FrontEndCall.cancel}.
+   *
+   * `timeoutMs` is the client's own deadline, or Infinity if it has none. A read may spend all of it waiting for its turn. A write, or a
+   * read without a quorum, fails after at most 7 seconds. With null, the call waits without any limit.
    */
   call(operation: ClientRequest['operation'], timeoutMs: number | null, receiver: FrontEndReceiver): FrontEndCall;
   /** The same caller, for calls that keep a lock, lease or watch alive. By default, the kind of the operation decides. */

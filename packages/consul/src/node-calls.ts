@@ -5,8 +5,8 @@ import { ConsulError, errorOf, noLeader, undecided } from './errors.ts';
 type Operation = ClientRequest['operation'];
 type AnswerOf<Kind> = Extract<Answer, { readonly kind: Kind }>;
 
-/** Consul holds a request this long while it has no leader. */
-const timeoutMs = 7_000;
+/** A Consul client sends no deadline. It disconnects when it gives up. */
+const timeoutMs = Number.POSITIVE_INFINITY;
 
 /** Counts the blocking queries of each access token, so that one token cannot use up the limit of another. */
 export class BlockingQueries {

@@ -35,6 +35,8 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'leases':
       // A request that waits says nothing about the node's load.
       if (operation.waitAbove !== undefined) return null;
+      // A renewal of a Consul session includes this read of one lease.
+      if (!operation.prefix && operation.limit === 0) return null;
       return operation.consistent ? listQueue : localQueue;
     case 'conflicts':
       return localQueue;

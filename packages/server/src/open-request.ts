@@ -10,6 +10,11 @@ export interface RequestOwner {
   onAnswer(tag: number, answer: NodeAnswer): void;
   /** The owner may have this many requests open in an admission queue. */
   onCredit?(queue: number, requests: number): void;
+  /**
+   * The client's own time limit, if the request's timeout only detects a missing quorum. That timeout then restarts whenever the
+   * request's queue makes progress.
+   */
+  readonly deadlineMs?: number | undefined;
 }
 
 /** One connection, or one HTTP request, with its open requests. */
@@ -17,16 +22,19 @@ export class RequestSource {
   readonly owner: RequestOwner;
   /** Null for the node itself, which needs neither rights nor admission. */
   readonly caller: Caller | null;
-  /** By admission queue. Sources that share this list share their part of the node's capacity. */
+  /** Indexed like the node's admission queues. Sources that share this list share their part of the node's capacity. */
   readonly flows: Flow<OpenRequest>[];
+  /** A connection orders its requests and receives credit. Other sources share their flows with all requests of their caller. */
+  readonly isConnection: boolean;
   readonly open: LinkedList<OpenRequest> = new LinkedList();
   held: HeldWrites | null = null;
   #tagMax = -1;
 
-  constructor(owner: RequestOwner, caller: Caller | null, flows: Flow<OpenRequest>[] = []) {
+  constructor(owner: RequestOwner, caller: Caller | null, sharedFlows?: Flow<OpenRequest>[]) {
     this.owner = owner;
     this.caller = caller;
-    this.flows = flows;
+    this.flows = sharedFlows ?? [];
+    this.isConnection = sharedFlows === undefined;
   }
 
   add(request: OpenRequest): void {
@@ -56,6 +64,9 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   isAudited = false;
   /** The node's own requests that this one waits for. */
   queries: readonly RequestHandle[] | null = null;
+  /** Its response passes the `ResponsePacer`. */
+  isPaced = false;
+  waitingBytes = 0;
   flow: Flow<OpenRequest> | null = null;
   phase: Admitted<OpenRequest>['phase'] = 'started';
   isInReserve = false;
@@ -77,8 +88,16 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
     this.arrivedMs = nowMs;
   }
 
+  /** The time limit, counted from the arrival. */
+  get timeoutMs(): number | null {
+    const { timeoutMs } = this.request;
+    const { deadlineMs } = this.source.owner;
+    if (timeoutMs === null || deadlineMs === undefined || this.flow === null) return timeoutMs;
+    return Math.min(deadlineMs, timeoutMs + Math.max(0, this.flow.queue.progressMs - this.arrivedMs));
+  }
+
   /** A retried write is never rejected, because only the log can tell its client what became of the earlier attempt. */
   get rejectAfterMs(): number | null {
-    return this.request.id?.retry === true ? null : this.request.timeoutMs;
+    return this.request.id?.retry === true ? null : this.timeoutMs;
   }
 }

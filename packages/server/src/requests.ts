@@ -1,16 +1,17 @@
 import { assertPresent, Latencies, Latency, NumberTable } from '@skerry/base';
-import { parseTicket, partitionOf, partitionOfQueue, queueOf, type RequestMessage } from '@skerry/protocol';
+import { isWrite, parseTicket, partitionOf, partitionOfQueue, queueOf, type RequestMessage } from '@skerry/protocol';
 import { type Answer, type ClientRequest, type NodeAnswer, type Effects, type RequestHandle } from '@skerry/replica';
 import { isAdministration, keysNamedBy } from './access/decide.ts';
 import { Delays } from './access/delays.ts';
 import { authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
 import { OpenChanges } from './access/open-changes.ts';
-import { overLimitOf } from './access/rate-limit.ts';
+import { bytesIn, overLimitOf } from './access/rate-limit.ts';
 import { noRights } from './access/rights.ts';
 import type { Caller } from './access/table.ts';
 import { WatchRights, type OpenWatch } from './access/watch-rights.ts';
-import { AdmissionQueue, Flow, type AdmissionHost } from './admission/admission-queue.ts';
+import { AdmissionQueue, creditMin, Flow, type AdmissionHost } from './admission/admission-queue.ts';
+import { ResponsePacer } from './admission/response-pacer.ts';
 import { answerBytes } from './clients/answer-bytes.ts';
 import { OpenRequest, RequestSource, type RequestOwner } from './open-request.ts';
 
@@ -50,6 +51,11 @@ export const rejection: Answer = {
   code: 'OVERLOADED',
   detail: 'the node cannot serve the request within its timeout, and has not applied it; retry later',
 };
+const noProgress: Answer = {
+  kind: 'error',
+  code: 'NO_LEADER',
+  detail: 'the read timed out behind other reads that do not complete; check that the region has a quorum',
+};
 const queueFull: Answer = {
   kind: 'error',
   code: 'OVERLOADED',
@@ -61,7 +67,15 @@ export class OpenRequests {
   readonly #target: RequestTarget;
   readonly #options: OpenRequestsOptions;
   readonly #open = new NumberTable<OpenRequest>();
+  /** Each queue of the protocol is followed by its patient queue. */
   readonly #queues: AdmissionQueue<OpenRequest>[] = [];
+  readonly #pacer = new ResponsePacer<OpenRequest>({
+    nowMs: () => this.#options.nowMs(),
+    later: (delayMs, run) => this.#options.later(delayMs, run),
+    respond: (open, answer, nowMs) => {
+      if (open.phase !== 'done') this.#respond(open, answer, nowMs);
+    },
+  });
   /** HTTP requests have no lasting connection, so all those of one caller count as one client. */
   readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
   readonly #watches = new WatchRights((watch) => this.#restart(watch));
@@ -175,11 +189,14 @@ export class OpenRequests {
 
   deliver(answers: Effects['answers']): void {
     const nowMs = this.#options.nowMs();
+    this.#pacer.beginTurn();
     for (const { handle: replicaHandle, answer } of answers) {
       const handle = this.#watches.handleOf(replicaHandle);
       const open = handle === null ? undefined : this.#open.get(handle);
       // A request can be canceled in the turn in which the replica responds.
-      if (open !== undefined) this.#respond(open, answer, nowMs);
+      if (open === undefined) continue;
+      if (open.isPaced) this.#pacer.add(open, answer, nowMs);
+      else this.#respond(open, answer, nowMs);
     }
   }
 
@@ -201,9 +218,14 @@ export class OpenRequests {
     if (id === null) return this.#authorize(open, open.arrivedMs);
     if (source.flows !== (this.#lastFlows ?? source.flows)) this.#sharedUntilMs = open.arrivedMs + sharedMs;
     this.#lastFlows = source.flows;
-    const flow = source.flows[id] ?? this.#addFlow(source, id);
-    if (flow.queue.waitingCount < this.#options.limits.requestsOpenMax) flow.queue.add(open, flow);
-    else this.#respondSoon(open.handle, queueFull);
+    const isRead = !isWrite(request.operation);
+    const isPatient = isRead && mayBePatient(source, id);
+    const flow = source.flows[indexOf(id, isPatient)] ?? this.#addFlow(source, id, isPatient);
+    if (isPatient) open.waitingBytes = bytesIn(request.operation);
+    if (!flow.queue.hasRoom(open, flow, this.#options.limits.requestsOpenMax))
+      return this.#respondSoon(open.handle, queueFull);
+    open.isPaced = isRead && partitionOfQueue(id) !== null;
+    flow.queue.add(open, flow);
   }
 
   #partitionOf({ operation }: ClientRequest): number {
@@ -212,8 +234,14 @@ export class OpenRequests {
     return partitionOf('key' in operation ? operation.key : (keysNamedBy(operation)[0] ?? ''), partitionCount);
   }
 
-  #addFlow({ flows, owner }: RequestSource, id: number): Flow<OpenRequest> {
-    const queue = (this.#queues[id] ??= new AdmissionQueue({
+  #addFlow({ flows, owner }: RequestSource, id: number, isPatient: boolean): Flow<OpenRequest> {
+    const index = indexOf(id, isPatient);
+    const queue = (this.#queues[index] ??= new AdmissionQueue(this.#hostOfQueue(id), { isPatient }));
+    return (flows[index] = new Flow(queue, isPatient ? () => {} : (requests) => owner.onCredit?.(id, requests)));
+  }
+
+  #hostOfQueue(id: number): AdmissionHost<OpenRequest> {
+    return {
       nowMs: this.#options.nowMs,
       later: this.#options.later,
       sharing: (nowMs) => {
@@ -227,15 +255,15 @@ export class OpenRequests {
       reject: (open, nowMs) => {
         this.queueTime.observe(nowMs - open.arrivedMs);
         this.countRejections('node', 1);
-        this.#respond(open, rejection, nowMs);
+        const hasTimeLeft = (open.source.owner.deadlineMs ?? 0) > (open.timeoutMs ?? 0);
+        this.#respond(open, hasTimeLeft ? noProgress : rejection, nowMs);
       },
-    }));
-    return (flows[id] = new Flow(queue, (requests) => owner.onCredit?.(id, requests)));
+    };
   }
 
   #authorize(open: OpenRequest, nowMs: number): void {
     const { caller, held } = open.source;
-    const request = afterWaiting(open.request, nowMs - open.arrivedMs);
+    const request = afterWaiting(open.request, nowMs - open.arrivedMs, open.timeoutMs);
     const judged = caller === null ? { request, show: null } : judge(request, caller, this.#options.access);
     if ('queries' in judged || held?.blocks(request) === true) this.#hold(open, judged, nowMs);
     else this.#pass(open, judged);
@@ -309,6 +337,7 @@ export class OpenRequests {
     // A token can expire without a change of the rules.
     if (answer.kind === 'changes' && this.#endIfRefused(handle)) return;
     if (answer.kind !== 'watch' && answer.kind !== 'changes') {
+      if (open.flow?.queue.isPatient === true && isProgress(open.request, answer)) open.flow.queue.progressMs = nowMs;
       this.#close(open, answer, answer.kind === 'error' ? null : nowMs);
       if (kind === 'watch') this.#watches.remove(handle);
       this.latencies.observe(kind, nowMs - open.arrivedMs);
@@ -334,9 +363,28 @@ export class OpenRequests {
 }
 
 /** The time that a request has waited counts against its timeout. */
-function afterWaiting(request: ClientRequest, waitedMs: number): ClientRequest {
-  if (request.timeoutMs === null || waitedMs < 1) return request;
-  return { ...request, timeoutMs: Math.max(0, Math.ceil(request.timeoutMs - waitedMs)) };
+function afterWaiting(request: ClientRequest, waitedMs: number, timeoutMs = request.timeoutMs): ClientRequest {
+  if (timeoutMs === null || waitedMs < 1) return request;
+  return { ...request, timeoutMs: Math.max(0, Math.ceil(timeoutMs - waitedMs)) };
+}
+
+function indexOf(queue: number, isPatient: boolean): number {
+  return 2 * queue + Number(isPatient);
+}
+
+/** A connection's read must not overtake its waiting writes. One with many reads open needs credit, and sheds its own backlog. */
+function mayBePatient({ isConnection, flows }: RequestSource, queue: number): boolean {
+  if (!isConnection) return true;
+  const reads = flows[indexOf(queue, true)];
+  const openCount = reads === undefined ? 0 : reads.started + reads.waiting.size;
+  return openCount < creditMin && (flows[indexOf(queue, false)]?.waiting.size ?? 0) === 0;
+}
+
+/** A consistent read that fell back to the node's own state does not show that others will complete. */
+function isProgress({ operation }: ClientRequest, answer: NodeAnswer): boolean {
+  if (answer.kind === 'error' || ('timeout' in answer && answer.timeout)) return false;
+  const isFallback = operation.kind === 'range' && operation.orStale === true && answer.kind === 'range';
+  return !isFallback || answer.summary?.hasLeader === true;
 }
 
 /** A closing client sends an acknowledgement and does not wait for it, so it runs until its deadline. */

@@ -25,7 +25,7 @@ import { checkDelete, entriesOf, headerOfProgram } from './writes.ts';
 /** A request without a lease gets one of this TTL, as in etcd. */
 const defaultTtlMs = 60_000;
 /** The client's deadline does not limit the steps of a contender, which must learn whether it has left a key behind. */
-const stepTimeoutMs = 7_000;
+const stepTimeoutMs = Number.POSITIVE_INFINITY;
 
 type LockCall = UnaryCall<LockRequest, LockResponse>;
 

@@ -11,7 +11,7 @@ interface ServedCall {
   readonly member: Member;
   readonly caller: FrontEndCaller;
   readonly hasToken: boolean;
-  /** The time limit for one operation of the node. */
+  /** The client's deadline, which applies to each operation of the node. It is Infinity if the client has none. */
   readonly timeoutMs: number;
   /** Ends the call, with success if `error` is null. Does nothing once the call has ended. */
   end(error: EtcdError | null): void;

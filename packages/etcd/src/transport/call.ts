@@ -5,8 +5,6 @@ import type { Member } from '../member.ts';
 import type { Operation, Route, StreamCall, StreamHandler, UnaryCall } from '../services/service.ts';
 import type { Connection } from './connection.ts';
 
-/** etcd's default request timeout. */
-const timeoutMsMax = 7_000;
 /** A stream with `hasleader` outlasts an ordinary election. etcd waits as long. */
 const leaderlessMsMax = 3_000;
 const largeRequestBytes = 64 * 1_024;
@@ -84,7 +82,7 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
     this.route = options.route;
     this.connection = options.connection;
     this.member = options.connection.member;
-    this.timeoutMs = Math.min(options.timeoutMs, timeoutMsMax);
+    this.timeoutMs = options.timeoutMs;
     this.caller = options.connection.callerOf(options.token);
     this.hasToken = options.token !== null;
     this.#reader = reader;

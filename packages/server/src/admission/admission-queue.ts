@@ -15,6 +15,8 @@ export interface Admitted<R extends Admitted<R>> {
   finishedBefore: number;
   /** The timeout, or null if the request must not be rejected. */
   readonly rejectAfterMs: number | null;
+  /** What the request counts against the queue's memory limit while it waits. */
+  readonly waitingBytes: number;
 }
 
 /** The requests of one client in one queue. */
@@ -52,13 +54,24 @@ const lightMax = 8;
 const lightReserve = 64;
 /** A client may send more than its share, so that the node has work ready when a batch completes. */
 const creditPerShare = 1.5;
-const creditMin = 2 * lightMax;
+/** Every client may have this many requests open in a queue, however busy the node is. */
+export const creditMin: number = 2 * lightMax;
+/** The keys and conditions of the reads that wait in a patient queue. */
+const waitingBytesMax = 64 * 1_024 * 1_024;
+/** Busy clients may fill this part of a patient queue, so that a herd of one token cannot lock out the others (I17). */
+const busyShare = 0.9;
 
 /**
  * The admit stage for one partition, or for quorum-less writes. Requests beyond the concurrency limit wait here, in order within each
  * client and round-robin between clients. Each client is granted an equal credit, which keeps the rest of its backlog on its own side.
+ *
+ * A *patient* queue holds reads whose clients have no backlog to drop, and often do not retry. It lets them wait until their deadline.
+ * Any other queue sheds its requests early while it keeps growing.
  */
 export class AdmissionQueue<R extends Admitted<R>> {
+  readonly isPatient: boolean;
+  /** When a response last showed that the queue's requests can be served. */
+  progressMs: number = Number.NEGATIVE_INFINITY;
   readonly #host: AdmissionHost<R>;
   readonly #limit = new ConcurrencyLimit();
   readonly #policy = new ShedPolicy();
@@ -70,6 +83,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
   #reserveCount = 0;
   #finishedCount = 0;
   #waitingCount = 0;
+  #waitingBytes = 0;
   /** The highest number of started and waiting requests since the last tick, and in the tick before. */
   #demand = 0;
   #demandBefore = 0;
@@ -80,12 +94,20 @@ export class AdmissionQueue<R extends Admitted<R>> {
   #isTicking = false;
   #isDrainDue = false;
 
-  constructor(host: AdmissionHost<R>) {
+  constructor(host: AdmissionHost<R>, { isPatient }: { readonly isPatient: boolean }) {
     this.#host = host;
+    this.isPatient = isPatient;
   }
 
   get waitingCount(): number {
     return this.#waitingCount;
+  }
+
+  hasRoom(request: R, flow: Flow<R>, countMax: number): boolean {
+    const share = this.isPatient && flow.waiting.size >= lightMax ? busyShare : 1;
+    return (
+      this.#waitingCount < share * countMax && this.#waitingBytes + request.waitingBytes <= share * waitingBytesMax
+    );
   }
 
   add(request: R, flow: Flow<R>): void {
@@ -108,8 +130,9 @@ export class AdmissionQueue<R extends Admitted<R>> {
     request.phase = 'queued';
     flow.waiting.add(request);
     this.#waitingCount++;
+    this.#waitingBytes += request.waitingBytes;
     this.#backlog.add(flow);
-    this.#policy.arrived();
+    if (!this.isPatient) this.#policy.arrived();
   }
 
   /** `respondedMs` is null if the request was canceled or failed, which says nothing about the load. */
@@ -183,6 +206,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
     request.phase = 'done';
     flow.waiting.delete(request);
     this.#waitingCount--;
+    this.#waitingBytes -= request.waitingBytes;
     if (flow.waiting.size === 0) this.#backlog.delete(flow);
   }
 

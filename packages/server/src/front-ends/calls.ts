@@ -25,6 +25,9 @@ export interface FrontEndCallsOptions {
   readonly logError: (error: unknown) => void;
 }
 
+/** etcd and Consul fail a call after this long without a quorum. */
+const quorumWaitMs = 7_000;
+
 const stopping: Absence = { code: 'STOPPING', detail: 'the node is shutting down' };
 
 /** Passes the calls of the etcd and Consul front ends to the request path, and ends them when the node stops serving. */
@@ -58,7 +61,7 @@ export class FrontEndCalls {
   callerFor(caller: Caller): FrontEndCaller {
     return {
       problem: () => caller.problem(),
-      call: (operation, timeoutMs, receiver) => this.#call(caller, { operation, timeoutMs }, receiver),
+      call: (operation, deadlineMs, receiver) => this.#call(caller, { operation, timeoutMs: deadlineMs }, receiver),
       // The prototype keeps the caller's getters live.
       whenLimited: (overLimit) => this.callerFor(Object.create(caller, { overLimit: { value: overLimit } }) as Caller),
     };
@@ -87,7 +90,8 @@ export class FrontEndCalls {
   }
 
   #call(caller: Caller, request: ClientRequest, receiver: FrontEndReceiver): FrontEndCall {
-    const { operation, timeoutMs } = request;
+    const { operation, timeoutMs: deadlineMs } = request;
+    const timeoutMs = deadlineMs === null ? null : Math.min(deadlineMs, quorumWaitMs);
     const { requests, countRequest } = this.#options;
     countRequest(operation.kind);
     const call = new Call(this.#options, isWatch(operation) ? this.#watches : this.#calls, receiver);
@@ -98,7 +102,10 @@ export class FrontEndCalls {
       // A front end requires a region with one partition.
       call.write = this.#sessions.begin({ partition: 0, caller: caller.name, consistent: true });
       call.handle = requests.open(call, { operation, id: call.write.id, timeoutMs }, caller);
-    } else call.handle = requests.open(call, request, caller);
+    } else {
+      call.deadlineMs = deadlineMs ?? undefined;
+      call.handle = requests.open(call, { operation, timeoutMs }, caller);
+    }
     return call;
   }
 }
@@ -115,6 +122,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   handle: RequestHandle | null = null;
   write: PooledWrite | null = null;
   waitsForChange = false;
+  deadlineMs: number | undefined = undefined;
   /** Null once the call has ended. */
   list: LinkedList<Call> | null = null;
   previous: Call | null = null;

@@ -1,0 +1,58 @@
+import { Fifo } from '@skerry/base';
+import type { NodeAnswer } from '@skerry/replica';
+import { answerBytes } from '../clients/answer-bytes.ts';
+
+/** Encoding and sending this much takes a few milliseconds. */
+const turnBytes = 1_024 * 1_024;
+/** A small response still costs a write to its socket. Consecutive responses to one connection share that write. */
+const overheadBytes = 8 * 1_024;
+
+export interface PacerHost<R> {
+  nowMs(): number;
+  later(delayMs: number, run: () => void): void;
+  respond(request: R, answer: NodeAnswer, nowMs: number): void;
+}
+
+/**
+ * Spreads the responses to consistent reads of keys over turns, as the replica does with listings and watches. Thousands of reads can
+ * share one ReadIndex round, and sending all their responses in one turn would delay heartbeats and writes. A read keeps its admission
+ * slot while it waits here, so the concurrency limit bounds this queue.
+ */
+export class ResponsePacer<R extends { readonly source: object }> {
+  readonly #host: PacerHost<R>;
+  readonly #waiting = new Fifo<{ readonly request: R; readonly answer: NodeAnswer }>();
+  /** It is positive only while no response waits, or while the waiting ones are being sent. */
+  #roomBytes = turnBytes;
+  #lastSource: object | null = null;
+
+  constructor(host: PacerHost<R>) {
+    this.#host = host;
+  }
+
+  /** Call it before adding the responses of a turn. */
+  beginTurn(): void {
+    if (this.#waiting.size === 0) this.#roomBytes = turnBytes;
+  }
+
+  add(request: R, answer: NodeAnswer, nowMs: number): void {
+    if (this.#roomBytes > 0) return this.#respond(request, answer, nowMs);
+    if (this.#waiting.size === 0) this.#host.later(0, this.#resume);
+    this.#waiting.push({ request, answer });
+  }
+
+  readonly #resume = (): void => {
+    const nowMs = this.#host.nowMs();
+    this.#roomBytes = turnBytes;
+    for (let next = this.#waiting.peek(); next !== undefined; next = this.#waiting.peek()) {
+      if (this.#roomBytes <= 0) return this.#host.later(0, this.#resume);
+      this.#waiting.shift();
+      this.#respond(next.request, next.answer, nowMs);
+    }
+  };
+
+  #respond(request: R, answer: NodeAnswer, nowMs: number): void {
+    this.#roomBytes -= answerBytes(answer) + (request.source === this.#lastSource ? 0 : overheadBytes);
+    this.#lastSource = request.source;
+    this.#host.respond(request, answer, nowMs);
+  }
+}
