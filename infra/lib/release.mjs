@@ -36,6 +36,11 @@ const parts = {
     directory: 'test/integration/faults/',
     run: runFiles,
   },
+  fleet: {
+    summary: '10,000 instances that join a region and lose its leader, with the time limits',
+    directory: 'test/integration/fleet/',
+    run: runFiles,
+  },
   http: { summary: 'schemathesis, and the Go and Java examples', directory: 'test/integration/http/', run: runFiles },
   system: {
     summary: 'slow system tests: the tutorial, backups under load, autoscaling, NATS topologies, installation from git',

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { encodeFrame, protocolVersion } from '@skerry/protocol';
 import { WebSocket } from 'ws';
 import { memoryMiB } from './lib/memory.ts';
+import { openFilesMax } from './lib/open-files.ts';
 import { withRegion } from './lib/region.ts';
 import type { RegionNode } from './lib/region-node.ts';
 import { report, spread, type Scenario } from './lib/scenario.ts';
@@ -88,12 +88,4 @@ async function openSockets(node: RegionNode, count: number, say: (line: string) 
 async function clientsOf(node: RegionNode): Promise<number> {
   const status = await node.status(5_000);
   return (status as unknown as { readonly clients?: number } | null)?.clients ?? 0;
-}
-
-function openFilesMax(): number {
-  try {
-    return Number(/^Max open files\s+\d+\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? 0);
-  } catch {
-    return 0;
-  }
 }

@@ -14,6 +14,7 @@ import { failoverHungDisk } from './failover-hung-disk.ts';
 import { failoverKill } from './failover-kill.ts';
 import { failoverPause } from './failover-pause.ts';
 import { finalizedUpgrade } from './finalized-upgrade.ts';
+import { fleet } from './fleet/scenario.ts';
 import { fullDisk } from './full-disk.ts';
 import { getLastLogCheck } from './get-last-log.ts';
 import { growth } from './growth.ts';
@@ -83,6 +84,7 @@ export const scenarios: readonly Scenario[] = [
   fullDisk,
   corrupt,
   manySockets,
+  fleet,
   loudClient,
   overload,
   httpClients,

@@ -39,6 +39,8 @@ export interface Status {
   readonly storageFull: boolean;
   readonly storagePendingMs: number;
   readonly connectedPeers: readonly string[];
+  readonly etcdUrl?: string;
+  readonly consulUrl?: string;
   readonly partitions: readonly {
     readonly role: string;
     readonly term: number;
