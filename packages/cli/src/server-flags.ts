@@ -20,7 +20,7 @@ export const serverFlags: readonly string[] = [
   '--always-sparkplug',
   '--flush-baseline-code',
   '--heap-growing-percent=150',
-  '--interrupt-budget=400000',
+  '--interrupt-budget=300000',
   '--no-parallel-scavenge',
   '--retain-maps-for-n-gc=1000000',
 ];

@@ -46,9 +46,11 @@ export class DualServer {
 
     const event = tls === null ? 'connection' : 'secureConnection';
     const http1Listeners = server.listeners(event) as ((socket: Socket) => void)[];
-    const serve = (socket: Socket, isHttp2: boolean): void => {
-      if (isHttp2) this.#serveHttp2(socket, options);
-      else for (const listener of http1Listeners) listener.call(server, socket);
+    const serve: Serve = (socket, isHttp2, head) => {
+      if (isHttp2) return this.#serveHttp2(socket, options, head);
+      if (head !== undefined) socket.pause().unshift(head);
+      for (const listener of http1Listeners) listener.call(server, socket);
+      if (head !== undefined) socket.resume();
     };
     server.removeAllListeners(event);
     if (tls === null) server.on(event, (socket: Socket) => detectProtocol(socket, handshakeMs, serve));
@@ -91,16 +93,19 @@ export class DualServer {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #serveHttp2(socket: Socket, { streamsMax, onHttp2, onDefect }: DualServerOptions): void {
-    const connection = new Http2Connection(socket, { streamsMax, onStream: onHttp2(socket), onDefect });
+  #serveHttp2(socket: Socket, { streamsMax, onHttp2, onDefect }: DualServerOptions, head?: Buffer): void {
+    const connection = new Http2Connection(socket, { streamsMax, head, onStream: onHttp2(socket), onDefect });
     this.#connections.add(connection);
     socket.once('close', () => this.#connections.delete(connection));
     if (this.#isDraining) connection.close();
   }
 }
 
-/** Reads until the protocol is known, and leaves the bytes in the socket. */
-function detectProtocol(socket: Socket, silentMsMax: number, serve: (socket: Socket, isHttp2: boolean) => void): void {
+/** `head` has the bytes that were read to tell the protocol. */
+type Serve = (socket: Socket, isHttp2: boolean, head?: Buffer) => void;
+
+/** Reads until the protocol is known. */
+function detectProtocol(socket: Socket, silentMsMax: number, serve: Serve): void {
   const drop = (): void => void socket.destroy();
   const timer = setTimeout(drop, silentMsMax).unref();
   let head: Buffer = Buffer.alloc(0);
@@ -110,9 +115,8 @@ function detectProtocol(socket: Socket, silentMsMax: number, serve: (socket: Soc
     const isHttp2 = preface.compare(head, 0, compared, 0, compared) === 0;
     if (isHttp2 && compared < preface.length) return;
     clearTimeout(timer);
-    socket.pause().off('data', onData).off('end', drop).unshift(head);
-    serve(socket, isHttp2);
-    socket.resume();
+    socket.off('data', onData).off('end', drop);
+    serve(socket, isHttp2, head);
   };
   socket.on('error', drop).on('end', drop).on('data', onData);
 }

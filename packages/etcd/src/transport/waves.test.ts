@@ -18,16 +18,16 @@ function startTimes(count: number, gapMs: number): number[] {
   return times;
 }
 
-test('the calls of a fleet start together, at most 50 ms after they arrive', () => {
-  const times = startTimes(100, 5);
+test('the calls of a fleet start together, at most 100 ms after they arrive', () => {
+  const times = startTimes(100, 10);
   expect([times.length, new Set(times).size]).toEqual([100, 11]);
-  expect(Math.max(...times.map((timeMs, call) => timeMs - 5 * call))).toBe(50);
+  expect(Math.max(...times.map((timeMs, call) => timeMs - 10 * call))).toBe(100);
 });
 
 test('a call that has no company does not wait', () => {
-  expect(startTimes(3, 60)).toEqual([0, 60, 120]);
+  expect(startTimes(3, 110)).toEqual([0, 110, 220]);
 });
 
 test('after a wave that was too small, calls do not wait for a second', () => {
-  expect(startTimes(6, 30)).toEqual([0, 50, 60, 90, 120, 150]);
+  expect(startTimes(6, 60)).toEqual([0, 100, 120, 180, 240, 300]);
 });

@@ -10,7 +10,7 @@ import { isWithin, type Narrowed } from './narrowed.ts';
 import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-events.ts';
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
-import { sharedEvents, Watcher, type NewsOrigin, type WatchHost } from './watcher.ts';
+import { sharedEvents, Watcher, type News, type NewsOrigin, type WatchHost } from './watcher.ts';
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
@@ -22,6 +22,8 @@ export const stateBroken: Answer = errorAnswer(
 
 export interface FeedHost extends WatchHost {
   readonly cursors: CursorTexts;
+  /** The last page that had the news of one entry, unfiltered. The engine forgets it whenever the state may have changed. */
+  lastNews: { readonly news: News<PendingEvent>; readonly page: WatchPage } | null;
   readonly overwritten: OverwrittenValues;
   /** The watchers that have a state. They keep this set themselves. */
   readonly sendingState: Set<FeedWatcher>;
@@ -171,6 +173,20 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   #newsPage(room: PageRoom): WatchPage | null {
+    const news = this.news.length === 1 && this.within === undefined ? this.news[0] : undefined;
+    const last = this.#host.lastNews;
+    if (last === null || last.news !== news) {
+      const page = this.#buildNewsPage(room);
+      if (news?.pages != null && page !== null && page.reset === undefined) this.#host.lastNews = { news, page };
+      return page;
+    }
+    this.news.pop();
+    this.newsBytes = 0;
+    this.passApplied();
+    return this.cursor === last.page.cursor ? last.page : this.#page(last.page.events);
+  }
+
+  #buildNewsPage(room: PageRoom): WatchPage | null {
     const batch = new EventBatch();
     const news = this.takeNews();
     for (const { events } of news)

@@ -79,6 +79,7 @@ export class Watches {
       partitions,
       cache,
       cursors: new CursorTexts(turn),
+      lastNews: null,
       overwritten: new OverwrittenValues(),
       sendingState: new Set(),
       replaying: new Set(),
@@ -184,6 +185,7 @@ export class Watches {
       if (watcher.news.length > 0 || watcher.scope !== null) this.#sendPage(watcher);
       else watcher.passApplied();
     }
+    this.#host.lastNews = null;
   }
 
   tick(): void {
@@ -220,8 +222,9 @@ export class Watches {
     }
     for (const watcher of [...this.#due]) {
       this.#sendPage(watcher);
-      if (!this.#turn.mayRespond || !this.#turn.hasTime()) return;
+      if (!this.#turn.mayRespond || !this.#turn.hasTime()) break;
     }
+    this.#host.lastNews = null;
   }
 
   #offerFeed(partition: Partition, batch: AppliedBatch): void {
@@ -293,11 +296,16 @@ export class Watches {
       watcher.isWaiting = awaitsReady(page);
       watcher.sentMs = this.#turn.now.monoMs;
       if (watcher.news.length > 0 && watcher.isWaiting) this.#backedUp.add(watcher);
-      const isBehind = this.#partitions.some((one) => this.#contact.isBehind(one) && watcher.isSource(one));
+      const isBehind = this.#isBehind(watcher);
       this.#turn.countResponse(pageBytes(page));
       this.#turn.answer(watcher.handle, isBehind ? { ...page, behind: true } : page);
     }
     if (watcher.hasWork) this.#wake(watcher);
+  }
+
+  #isBehind(watcher: Watcher<unknown>): boolean {
+    for (const one of this.#partitions) if (this.#contact.isBehind(one) && watcher.isSource(one)) return true;
+    return false;
   }
 
   /** Sends a page even without events. */

@@ -16,7 +16,7 @@ import {
   withoutAddedFields,
 } from '@skerry/protocol';
 import { closeReason } from '@skerry/sockets';
-import type { NodeAnswer } from '@skerry/replica';
+import type { NodeAnswer, WatchPage } from '@skerry/replica';
 import type { ClientLimits } from '../limits.ts';
 import { anyone, type Caller } from '../access/table.ts';
 import { RequestSource, type RequestOwner } from '../open-request.ts';
@@ -33,6 +33,7 @@ const goingAwayCloseCode = 1_001;
 const closeMsMax = 1_000;
 /** Lease renewals may exceed the limit of open requests by this factor, so that a client's other calls cannot cost it a lease. */
 const renewalSlack = 2;
+const fewRequests = 4;
 
 /** What a connection needs of its gateway. */
 export interface ConnectionHost extends InboxHost {
@@ -95,7 +96,6 @@ export class ClientConnection implements RequestOwner {
       nowMs: () => host.nowMs(),
       turn: () => host.turn(),
       nextTurn: (run) => host.nextTurn(run),
-      awaitsLow: () => this.#paging.size > 0,
       onLow: () => {
         this.#askForPage();
         this.#inbox.read();
@@ -121,6 +121,7 @@ export class ClientConnection implements RequestOwner {
   }
 
   onAnswer(requestId: RequestId, answer: NodeAnswer): void {
+    if (answer.kind === 'watch' && this.#sendsAtOnce(requestId, answer)) return;
     if (answer.kind === 'changes') {
       if (answer.events.length > 0) this.#paging.add(requestId);
     } else if (answer.kind !== 'watch') this.#forget(requestId);
@@ -135,6 +136,17 @@ export class ClientConnection implements RequestOwner {
     else
       this.#outbox.push(answer === rejection ? { kind: 'rejected', requestId } : { kind: 'answer', requestId, answer });
     this.#host.touched(this);
+  }
+
+  /** A connection with few open requests is unlikely to get another response in this turn, so its events need not wait for one. */
+  #sendsAtOnce(requestId: RequestId, answer: WatchPage): boolean {
+    if (answer.reset !== undefined || answer.more === true || answer.events.length === 0) return false;
+    if (!this.#knowsAddedFields || this.#source.open.size > fewRequests) return false;
+    const version = this.#host.seenVersion();
+    const seen = version === this.#seenVersion ? null : this.#host.seenSince(this.#seenVersion);
+    if (!this.#outbox.sendAtOnce(seen, { kind: 'answer', requestId, answer })) return false;
+    this.#seenVersion = version;
+    return true;
   }
 
   /** Sends the responses of this turn. */

@@ -1,4 +1,10 @@
-import { encodeFrame, forEarlierClient, type RequestId, type ServerMessage } from '@skerry/protocol';
+import {
+  encodeFrame,
+  forEarlierClient,
+  type AnswerMessage,
+  type RequestId,
+  type ServerMessage,
+} from '@skerry/protocol';
 import type { ClientLimits } from '../limits.ts';
 import { answerBytes } from './answer-bytes.ts';
 import type { ClientSocket } from './client-socket.ts';
@@ -20,8 +26,6 @@ export interface OutboxOptions {
   readonly nextTurn: (run: () => void) => void;
   /** Called when the socket took something and {@link Outbox.low} is true. */
   readonly onLow: () => void;
-  /** False if nothing waits for `onLow`. Default: true. */
-  readonly awaitsLow?: () => boolean;
 }
 
 /**
@@ -73,6 +77,23 @@ export class Outbox {
     }
     this.#large.push(message);
     if (message.kind === 'answer' && message.answer.kind === 'watch') this.#largeWatches.add(message.requestId);
+  }
+
+  /**
+   * Sends a response and the `seen` before it at once, if they are small and nothing waits. This is the short path of a change that goes to
+   * thousands of connections. Returns false if they must be pushed.
+   */
+  sendAtOnce(seen: ServerMessage | null, response: AnswerMessage): boolean {
+    const socket = this.#socket;
+    if (this.#waitingBytes > 0 || this.#small.length + this.#frames.length > 0 || this.#begun !== null) return false;
+    if (this.isEarlier || socket.sendShort === undefined || socket.readyState !== socket.OPEN) return false;
+    const bytes = answerBytes(response.answer);
+    if (bytes >= largeBytes || socket.bufferedAmount > 0) return false;
+    const frame = encodeFrame(seen === null ? [response] : [seen, response], bytes);
+    // The positions of many partitions can make the frame long.
+    if (frame.length >= frameBytes) return false;
+    socket.sendShort(frame);
+    return true;
   }
 
   /** A whole frame, sent at once or as soon as the one that is begun is complete. */
@@ -133,7 +154,7 @@ export class Outbox {
         return;
       }
       const frame = (this.#begun ??= this.#nextFrame());
-      if (frame === null || this.#sendIfShort(frame)) return;
+      if (frame === null) return;
       // In pieces, so that a large message is seen to pass: the socket tells of each when it has taken it.
       const piece = frame.bytes.subarray(frame.at, frame.at + frameBytes);
       frame.at += piece.length;
@@ -142,18 +163,6 @@ export class Outbox {
       if (fin) this.#begun = null;
       this.#socket.send(piece, { binary: true, fin }, this.#onTaken);
     }
-  }
-
-  /** Sends the last frame to an empty socket without a callback. Too little can then be unsent for anything to wait for it. */
-  #sendIfShort({ bytes, at }: { readonly bytes: Uint8Array; readonly at: number }): boolean {
-    const socket = this.#socket;
-    const isLast = this.#small.length + this.#large.length + this.#frames.length === 0;
-    if (at > 0 || bytes.length >= frameBytes || !isLast || socket.sendShort === undefined) return false;
-    if (this.stuck || !this.low || socket.bufferedAmount > 0 || this.#options.awaitsLow?.() !== false) return false;
-    this.#begun = null;
-    this.#given.bytes += bytes.length;
-    socket.sendShort(bytes);
-    return true;
   }
 
   #goOnLater(): void {

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Http2Connection } from './connection.ts';
 import { decodeFrame, encodeFrames, errorCode, flag, frameType, preface, uint32s, type Frame } from './frames.ts';
 import { encodeHeaders, HeaderDecoder } from './hpack.ts';
@@ -254,4 +254,32 @@ test('the header decoder reads the requests of RFC 7541, appendix C.4', () => {
     ':method=GET :scheme=http :path=/ :authority=www.example.com cache-control=no-cache',
     ':method=GET :scheme=https :path=/index.html :authority=www.example.com custom-key=custom-value',
   ]);
+});
+
+describe("the bandwidth PING of Go's client", () => {
+  const bandwidthPing = frame(frameType.ping, 0, Buffer.of(2, 4, 16, 16, 9, 14, 7, 7));
+  const acknowledged = (peer: Peer): number[] => peer.of(frameType.ping).map(({ payload }) => payload[0] as number);
+
+  test('is acknowledged once a larger transfer begins', async () => {
+    const peer = new Peer();
+    await peer.send([open(1), bandwidthPing]);
+    peer.streams[0]?.respond(ok);
+    peer.streams[0]?.write(Buffer.alloc(500));
+    await nextTurn();
+    expect([peer.dataBytes, acknowledged(peer)]).toEqual([500, []]);
+    peer.streams[0]?.write(Buffer.alloc(40_000));
+    await nextTurn();
+    expect(acknowledged(peer)).toEqual([2]);
+  });
+
+  test('is acknowledged before another PING, and after five seconds', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const peer = new Peer();
+    await peer.send([bandwidthPing, ping, bandwidthPing]);
+    expect(acknowledged(peer)).toEqual([2, 0]);
+    vi.advanceTimersByTime(5_000);
+    await nextTurn();
+    expect(acknowledged(peer)).toEqual([2, 0, 2]);
+  });
 });

@@ -55,6 +55,8 @@ const noBytes = Buffer.alloc(0);
 
 export interface Http2ConnectionOptions {
   readonly streamsMax: number;
+  /** The bytes that were already read from the socket. */
+  readonly head?: Buffer | undefined;
   readonly onStream: (stream: Http2Stream) => void;
   /** Receives an exception of a listener. The connection then closes. */
   readonly onDefect: (error: unknown) => void;
@@ -105,14 +107,16 @@ export class Http2Connection implements StreamOwner {
   constructor(socket: Duplex, options: Http2ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
+    this.#isFlushDue = options.head !== undefined;
     this.send(frameType.settings, 0, 0, encodeServerSettings(options.streamsMax));
     this.send(frameType.windowUpdate, 0, 0, uint32s(receiveWindowBytes - initialWindowBytes));
-    socket.on('data', (chunk: Buffer) => this.#guard(() => this.#read(chunk)));
+    socket.on('data', (chunk: Buffer) => this.#onChunk(chunk));
     socket.on('drain', () => this.#flushSoon());
     socket.on('error', () => socket.destroy());
     socket.on('end', () => this.#end());
     socket.on('close', () => this.#end());
     socket.resume();
+    if (options.head !== undefined) this.#onChunk(options.head);
   }
 
   /** Tells the client to open no more streams, and closes when those that it has opened have ended. */
@@ -175,6 +179,15 @@ export class Http2Connection implements StreamOwner {
   #goAway(lastStreamId: number, code: number, reason = ''): void {
     this.#goAwayStreamId = Math.min(this.#goAwayStreamId, lastStreamId);
     this.send(frameType.goAway, 0, 0, Buffer.concat([uint32s(this.#goAwayStreamId, code), Buffer.from(reason)]));
+  }
+
+  /** What the frames of a chunk cause is sent right after them, which saves a callback. */
+  #onChunk(chunk: Buffer): void {
+    this.#isFlushDue = true;
+    this.#guard(() => {
+      this.#read(chunk);
+      this.#flush();
+    });
   }
 
   #read(chunk: Buffer): void {

@@ -66,27 +66,41 @@ export function encodeFrames(frames: readonly Frame[]): Buffer {
   const bytes = Buffer.allocUnsafe(size);
   let at = 0;
   for (const { type, flags, streamId, payload } of frames) {
-    bytes.writeUInt32BE(payload.length * 256 + type, at);
+    putUint32(bytes, at, payload.length * 256 + type);
     bytes[at + 4] = flags;
-    bytes.writeUInt32BE(streamId, at + 5);
+    putUint32(bytes, at + 5, streamId);
     bytes.set(payload, at + frameHeaderBytes);
     at += frameHeaderBytes + payload.length;
   }
   return bytes;
 }
 
+/* Buffer's own methods validate their arguments, which in code that V8 has not optimized yet takes longer than the access. */
+
+function putUint32(bytes: Buffer, at: number, value: number): void {
+  bytes[at] = value >>> 24;
+  bytes[at + 1] = value >>> 16;
+  bytes[at + 2] = value >>> 8;
+  bytes[at + 3] = value;
+}
+
+function uint32At(bytes: Buffer, at: number): number {
+  const high = ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
+  return high * 0x1_0000 + (((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number));
+}
+
 /** The frame at this offset, or null if it is incomplete. Its payload shares the memory of `bytes`. */
 export function decodeFrame(bytes: Buffer, at: number): Frame | null {
   const start = at + frameHeaderBytes;
   if (start > bytes.length) return null;
-  const first = bytes.readUInt32BE(at);
+  const first = uint32At(bytes, at);
   const length = first >>> 8;
   if (length > payloadBytesMax) throw new Http2Error(errorCode.frameSize, `a frame has ${length} bytes`);
   if (start + length > bytes.length) return null;
   return {
     type: first & 0xff,
     flags: bytes[at + 4] as number,
-    streamId: bytes.readUInt32BE(at + 5) & windowBytesMax,
+    streamId: uint32At(bytes, at + 5) & windowBytesMax,
     payload: bytes.subarray(start, start + length),
   };
 }
