@@ -26,8 +26,8 @@ export const frontEndBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/reads/revision-watcher.ts',
-        find: ': stateOf(key, one);',
-        replace: ": { ...stateOf(key, one), flags: '0' };",
+        find: '=> stateOf(key, one, this.operation.keysOnly === true ? null : one.value);',
+        replace: "=> ({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
       },
     ],
     bench: frontEnds,

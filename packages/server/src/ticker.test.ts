@@ -34,27 +34,27 @@ test('a node at work ticks one by one', () => {
 test('a node that has been calm for a while wakes up only when a tick may come to something, and counts all of them', () => {
   const { owner, ticker } = setUp();
   owner.rest = 5;
-  vi.advanceTimersByTime(100);
-  expect([owner.ticks, ticker.resting]).toEqual([10, true]);
+  vi.advanceTimersByTime(30);
+  expect([owner.ticks, ticker.resting]).toEqual([3, true]);
   vi.advanceTimersByTime(1_000);
-  expect([owner.wakeUps, owner.ticks]).toEqual([10 + 20, 10 + 100]);
+  expect([owner.wakeUps, owner.ticks]).toEqual([3 + 20, 3 + 100]);
 });
 
 test('one busy moment puts the rest off', () => {
   const { owner, ticker } = setUp();
   owner.rest = 5;
-  vi.advanceTimersByTime(90);
+  vi.advanceTimersByTime(20);
   owner.rest = 0;
   vi.advanceTimersByTime(10);
   owner.rest = 5;
-  vi.advanceTimersByTime(90);
+  vi.advanceTimersByTime(20);
   expect(ticker.resting).toBe(false);
 });
 
 test('what happens during the rest finds the ticks counted that went by, and the rest begins anew', () => {
   const { owner, event } = setUp();
   owner.rest = 10;
-  vi.advanceTimersByTime(100);
+  vi.advanceTimersByTime(30);
   owner.log = [];
   vi.advanceTimersByTime(57);
   event();

@@ -56,7 +56,7 @@ export async function measurePaging(
   const load = { keys, pageSize, nodes };
   const turns = await takeTurns(systems, options, async (system, { round, folder }) => {
     const measured = await MeasuredSystem.start(system, { nodes, folder, profileFolder: profile, quietMsMax: 3_000 });
-    const result = await measureTurn(measured, load).finally(() => measured.stop());
+    const result = await measured.stopAfter(() => measureTurn(measured, load));
     const times = Object.entries(result).map(([read, ms]) => `${read} ${ms.toFixed(1)} ms`);
     say(`round ${round}: ${system.id.padEnd(13)} ${times.join(', ')}`);
     return result;

@@ -44,7 +44,9 @@ test.each([
   ['hangs', () => new Promise<number>(() => {}), 'the join timed out'],
   ['loads too few values', () => Promise.resolve(4), 'loaded 4 of 5 values'],
 ])('a join that %s is reported and not retried', async (_, failing, firstError) => {
-  const join = vi.fn((index: number) => (index === 1 ? failing() : Promise.resolve(load.keys)));
+  const join = vi.fn<(index: number) => Promise<number>>((index) =>
+    index === 1 ? failing() : Promise.resolve(load.keys),
+  );
   expect(await outcomeOf({ join })).toMatchObject({ delivered: 4, missed: 0, failed: 1, firstError });
   expect(join).toHaveBeenCalledTimes(3);
 });

@@ -52,7 +52,7 @@ export async function measureFleet(
     const profileFolder = profile !== null && system.runsOnNode === true ? join(folder, 'profiles') : null;
     const measured = await MeasuredSystem.start(system, { nodes, folder, profileFolder });
     const nodeIds = measured.cluster.processIds();
-    const { result, phases } = await measureTurn(measured, load).finally(() => measured.stop());
+    const { result, phases } = await measured.stopAfter(() => measureTurn(measured, load));
     say(`round ${round}: ${system.id.padEnd(13)} ${describe(result)}`);
     if (profileFolder !== null)
       savePhaseProfiles(profileFolder, { nodeIds, phases, prefix: `${profile}/${system.id}-round-${round}` });

@@ -170,6 +170,15 @@ export class MeasuredSystem {
     );
   }
 
+  /** Runs `use`, and then stops the system, also after a failure. */
+  async stopAfter<Result>(use: () => Promise<Result>): Promise<Result> {
+    try {
+      return await use();
+    } finally {
+      await this.stop();
+    }
+  }
+
   async stop(): Promise<void> {
     await this.#generator.stop();
     await this.cluster.stop();

@@ -19,7 +19,13 @@ export async function besideWriter(
     phases.push({ name, fromMs, toMs });
     return { name, value: toMs - fromMs, unit: 'ms' };
   };
-  const { figures, violations } = await use(phase).finally(() => writer.stop());
+  let result: Report;
+  try {
+    result = await use(phase);
+  } finally {
+    await writer.stop();
+  }
+  const { figures, violations } = result;
   const latencies = phases.flatMap(({ name, fromMs, toMs }) => {
     const during = writer.done.filter(([, dueMs, , ackMs]) => ackMs >= fromMs && dueMs <= toMs);
     const samples = during.map(([, dueMs, , ackMs]) => ackMs - dueMs);

@@ -90,3 +90,14 @@ test('a write whose wake-up is missing is reported, and the next upkeep commits 
   vi.spyOn(replica, 'assertNoMissedWakeUp').mockReturnValue();
   expect(world.settle(call, 260)).toMatchObject({ valid: true });
 });
+
+test('a node rests while the timeout of a finished call is pending, and wakes for it', () => {
+  const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 20 } });
+  const node = world.awaitLeader();
+  world.run(1_500);
+  const list = { kind: 'list', prefix: '', after: '', limit: 1, keysOnly: true, consistent: true } as const;
+  world.settle(world.call(node, list, { timeoutMs: 1_030 }));
+  const rests = Array.from({ length: 103 }, () => (world.run(10), world.replica(node).restTicks()));
+  expect(rests.filter((ticks) => ticks > 1).length).toBeGreaterThan(80);
+  expect(rests.at(-1)).toBeLessThanOrEqual(1);
+});

@@ -137,7 +137,11 @@ const nativeWatch: Watch = async (token) => {
 const httpWatch: Watch = async (token) => {
   const reader = (await secure.fetch('GET /v1/watch?prefix=app/', { token })).body!.getReader();
   await readUntil(reader, '"events":[]');
-  return () => readUntil(reader, '}]').finally(() => reader.cancel());
+  return async () => {
+    const text = await readUntil(reader, '}]');
+    await reader.cancel();
+    return text;
+  };
 };
 
 const etcdWatch: Watch = async (token) => {
