@@ -92,7 +92,7 @@ test('a write whose wake-up is missing is reported, and the next upkeep commits 
 });
 
 test('a node rests while the timeout of a finished call is pending, and wakes for it', () => {
-  const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 20 } });
+  const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 19 } });
   const node = world.awaitLeader();
   world.run(1_500);
   const list = { kind: 'list', prefix: '', after: '', limit: 1, keysOnly: true, consistent: true } as const;
