@@ -143,8 +143,14 @@ export class TurnLoop {
   }
 
   receive(from: NodeId, messages: readonly PeerMessage[]): void {
-    this.#event((now) => {
+    // A resting node expects nothing else in this turn, so it responds to a heartbeat without another iteration of the event loop.
+    const isAlone = this.#ticker.resting && !this.#flushScheduled;
+    this.#guard(() => {
+      const now = (this.#now ??= this.#options.readClocks());
+      this.#takeTicks(now, false);
       for (const message of messages) this.#replica.receive(from, message, now);
+      if (isAlone) this.#flush();
+      else this.#schedule();
     });
   }
 

@@ -102,3 +102,16 @@ test('nothing comes after the stop', () => {
   vi.advanceTimersByTime(1_000);
   expect(owner.ticks).toBe(before);
 });
+
+test('events that postpone a long rest replace its timer only now and then, and it never fires', () => {
+  const { owner, event } = setUp();
+  owner.rest = 30;
+  vi.advanceTimersByTime(30);
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  for (let heartbeat = 0; heartbeat < 20; heartbeat++) {
+    vi.advanceTimersByTime(50);
+    event();
+  }
+  expect([timers.mock.calls.length, owner.wakeUps]).toEqual([4, 3]);
+  timers.mockRestore();
+});

@@ -1,5 +1,7 @@
 /** Ticks in a row, about, that nothing was to do in before the node rests: who comes and goes is not worth it. */
 const calmTicksMin = 3;
+/** More than the interval of heartbeats. */
+const spareTicks = 7;
 /** Node's timers may be early by this much. */
 const earlyMsMax = 1;
 
@@ -85,6 +87,8 @@ export class Ticker {
     const dueMs = this.#tickedMs + ticks * this.#tickMs;
     // Most events, such as the responses to a heartbeat, leave the time as it is.
     if (this.#dueMs !== null && Math.abs(dueMs - this.#dueMs) < earlyMsMax) return;
+    // Each heartbeat postpones a follower's timer. One that is early does no harm, so it is replaced only before it might fire.
+    if (this.#dueMs !== null && this.#dueMs < dueMs && this.#dueMs - nowMs > spareTicks * this.#tickMs) return;
     this.#dueMs = dueMs;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(this.#onDue, Math.max(1, dueMs - nowMs));

@@ -98,6 +98,7 @@ export class ReadCache {
   }
 
   tick(): void {
+    if (this.#sources.length === 0) return;
     for (const slot of this.#slots.values()) {
       if (this.#turn.now.monoMs - slot.usedMs < unusedMsMax) return;
       this.#drop(slot);

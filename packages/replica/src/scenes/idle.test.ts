@@ -92,12 +92,15 @@ test('a write whose wake-up is missing is reported, and the next upkeep commits 
 });
 
 test('a node rests while the timeout of a finished call is pending, and wakes for it', () => {
-  const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 19 } });
-  const node = world.awaitLeader();
-  world.run(1_500);
-  const list = { kind: 'list', prefix: '', after: '', limit: 1, keysOnly: true, consistent: true } as const;
-  world.settle(world.call(node, list, { timeoutMs: 1_030 }));
-  const rests = Array.from({ length: 103 }, () => (world.run(10), world.replica(node).restTicks()));
-  expect(rests.filter((ticks) => ticks > 1).length).toBeGreaterThan(80);
-  expect(rests.at(-1)).toBeLessThanOrEqual(1);
+  const restsWith = (timeoutMs: number | null): number[] => {
+    const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 19 } });
+    const node = world.awaitLeader();
+    world.run(1_500);
+    const list = { kind: 'list', prefix: '', after: '', limit: 1, keysOnly: true, consistent: true } as const;
+    world.settle(world.call(node, list, { timeoutMs }));
+    return Array.from({ length: 110 }, () => (world.run(10), world.replica(node).restTicks()));
+  };
+  const [without, pending] = [restsWith(null), restsWith(1_100)];
+  expect(pending.slice(0, 90)).toEqual(without.slice(0, 90));
+  expect([pending.at(-1), Math.min(2, without.at(-1) ?? 0)]).toEqual([1, 2]);
 });
