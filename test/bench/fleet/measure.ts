@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { pause } from '../../faults/lib/until.ts';
+import { createTestDirectory } from '../../lib/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { ownMemoryMiB } from '../experiments/memory.ts';
 import type { Flags } from '../flags.ts';
@@ -13,6 +14,7 @@ import { savePhaseProfiles, type Period } from './profiles.ts';
 /** A new Skerry cluster finalizes its version, and every system writes the filled keys to its store, in this time. */
 const settleMs = 2_000;
 const idleMs = 3_000;
+const sideBySideMs = 8_000;
 /** The rest between the last join and the first write. */
 const restMs = 1_000;
 
@@ -34,6 +36,8 @@ export interface FleetData {
   readonly load: FleetLoad & { readonly nodes: number };
   readonly rounds: number;
   readonly turns: readonly Turn<FleetResult>[];
+  /** For each round, the idle CPU time of Skerry divided by that of the baseline, with both running at once. */
+  readonly idleRatios?: readonly number[] | undefined;
 }
 
 interface Usage extends Period {
@@ -58,7 +62,31 @@ export async function measureFleet(
       savePhaseProfiles(profileFolder, { nodeIds, phases, prefix: `${profile}/${system.id}-round-${round}` });
     return result;
   });
-  return { load, rounds, turns };
+  const [own, baseline] = ['skerry', 'baseline'].map((wanted) => systems.find(({ id }) => id === wanted));
+  return { load, rounds, turns, idleRatios: own && baseline && (await compareIdle([own, baseline], options)) };
+}
+
+/** The machine's speed changes more between two turns than two releases differ, but idle clusters can share the same seconds. */
+async function compareIdle(
+  [own, baseline]: readonly [SystemUnderTest, SystemUnderTest],
+  { nodes, rounds, folder, say }: TurnOptions & Pick<Flags, 'nodes'>,
+): Promise<number[]> {
+  const start = (system: SystemUnderTest): Promise<MeasuredSystem> =>
+    MeasuredSystem.start(system, { nodes, folder: createTestDirectory('idle', folder), profileFolder: null });
+  const ours = await start(own);
+  return ours.stopAfter(async () => {
+    const theirs = await start(baseline);
+    return theirs.stopAfter(async () => {
+      await pause(settleMs);
+      const ratios: number[] = [];
+      for (let round = 1; round <= rounds; round++) {
+        const [[, inner], outer] = await usageOf(ours, () => usageOf(theirs, () => pause(sideBySideMs)));
+        ratios.push(outer.serverCpuMs / inner.serverCpuMs);
+        say(`round ${round}: idle side by side: ${ratios.at(-1)?.toFixed(2)} times the baseline`);
+      }
+      return ratios;
+    });
+  });
 }
 
 async function measureTurn(

@@ -2,7 +2,7 @@ import { judged, targetTable, type Figure, type FigureKind, type Finding } from 
 import type { Results } from '../lib/results.ts';
 import { sum } from '../lib/statistics.ts';
 import { textTable } from '../lib/table.ts';
-import { medianText, ratioByRound, systemName, systemsOf, valuesByRound, type Turn } from '../lib/turns.ts';
+import { findingOf, medianText, ratioByRound, systemName, systemsOf, valuesByRound, type Turn } from '../lib/turns.ts';
 import type { FleetData, FleetResult } from './measure.ts';
 
 // These functions are pure, so `npm run generate` can apply them to saved data.
@@ -49,9 +49,9 @@ const failureKind: FigureKind = {
 export function fleetFigures(data: FleetData): Figure<string>[] {
   const ratios = Object.entries(targets).map(([id, { metric, system, peer, reach, aim }]) => {
     const name = `${metrics[metric].replace(/, [^,]+$/, '')} (${systemName(system).replace('Skerry, ', '')})`;
-    const label = `${name}, relative to ${peer === 'etcd' ? peer : 'the previous release'}`;
+    const label = `${name}, relative to ${peer === 'etcd' ? peer : 'the previous release beside it'}`;
     const kind: FigureKind = { label, reach, aim, unit: 'ratio', lowerIsBetter: true };
-    return judged(id, kind, ratioOf(data, metric, [system, peer]));
+    return judged(id, kind, peer === 'etcd' ? ratioOf(data, metric, [system, peer]) : findingOf(data.idleRatios ?? []));
   });
   const own = data.turns.filter(isOwn);
   const failures = own.length === 0 ? { value: null, note: 'not requested' } : { value: sum(own.map(failuresOf)) };
@@ -119,8 +119,8 @@ function failureLines(turns: FleetData['turns']): string[] {
     });
 }
 
-export function fleetReport({ load, rounds, turns }: FleetData): Results {
-  const data = { load, rounds, turns };
+export function fleetReport({ load, rounds, turns, idleRatios }: FleetData): Results {
+  const data = { load, rounds, turns, idleRatios };
   const figures = fleetFigures(data);
   const failures = failureLines(turns).map((line) => `- ${line}`);
   const page = [

@@ -55,7 +55,12 @@ export function valuesByRound<Result>(
 
 /** The median of the ratios of all rounds that have both values. */
 export function ratioByRound(ours: ReadonlyMap<number, number>, theirs: ReadonlyMap<number, number>): Finding {
-  const ratios = [...ours].map(([round, value]) => value / (theirs.get(round) ?? Number.NaN)).filter(Number.isFinite);
+  return findingOf([...ours].map(([round, value]) => value / (theirs.get(round) ?? Number.NaN)));
+}
+
+/** The median of the finite ratios. */
+export function findingOf(byRound: readonly number[]): Finding {
+  const ratios = byRound.filter(Number.isFinite);
   if (ratios.length === 0) return { value: null, note: 'no round measured both sides' };
   return { value: spreadOf(ratios).median, note: `rounds: ${ratios.map((ratio) => ratio.toFixed(2)).join(', ')}` };
 }
