@@ -107,11 +107,15 @@ test('events that postpone a long rest replace its timer only now and then, and 
   const { owner, event } = setUp();
   owner.rest = 30;
   vi.advanceTimersByTime(30);
-  const timers = vi.spyOn(globalThis, 'setTimeout');
+  // A spy would be restored again by a later file in this process, and leave it with the fake timer.
+  const fake = setTimeout;
+  let timerCount = 0;
+  const counting = (run: () => void, ms: number) => (timerCount++, fake(run, ms));
+  Object.assign(globalThis, { setTimeout: counting });
   for (let heartbeat = 0; heartbeat < 20; heartbeat++) {
     vi.advanceTimersByTime(50);
     event();
   }
-  expect([timers.mock.calls.length, owner.wakeUps]).toEqual([4, 3]);
-  timers.mockRestore();
+  Object.assign(globalThis, { setTimeout: fake });
+  expect([timerCount, owner.wakeUps]).toEqual([4, 3]);
 });
