@@ -1,12 +1,25 @@
 import { replicaId } from '@skerry/base';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { dotToText } from '../../dot.ts';
 import { collect, open, take } from './accounts.ts';
 
-it('a share does not become negative if a transfer that it has spent was never committed', () => {
+describe('a share that has spent 40 of a transfer of 50 that was never committed', () => {
   const giver = open({ replica: replicaId(1), sequence: 1 }, 'r1');
   const receiver = open({ replica: replicaId(2), sequence: 1 }, 'r2');
-  const stale = { ...giver, given: new Map([[dotToText(receiver.name), 50n]]) };
-  const spent = take(collect(receiver, [stale]), 40n);
-  expect(collect(spent, [giver]).left).toBe(10n);
+  const third = open({ replica: replicaId(3), sequence: 1 }, 'r3');
+  const giving = (account: typeof giver, amount: bigint) => ({
+    ...account,
+    given: new Map([[dotToText(receiver.name), amount]]),
+  });
+  const spent = take(collect(receiver, [giving(giver, 50n)]), 40n);
+
+  it('does not become negative', () => {
+    expect(collect(spent, [giver]).left).toBe(10n);
+    expect(collect(spent, [giver, giving(third, 5n)], 34n).left).toBe(15n);
+  });
+
+  it('repays it from another transfer or an addition, as 0.3 does', () => {
+    expect(collect(spent, [giver, giving(third, 45n)]).left).toBe(5n);
+    expect(collect(spent, [giver], 40n).left).toBe(-40n);
+  });
 });

@@ -41,16 +41,27 @@ export function totalOf(accounts: readonly Account[]): bigint {
   return accounts.reduce((sum, account) => sum + account.left + onItsWay(account, accounts), 0n);
 }
 
-/** With all that is on its way to it. */
-export function collect(account: Account, others: readonly Account[]): Account {
+/**
+ * The account with all transfers to it. `added` is the amount that the same write adds afterwards.
+ *
+ * A sole survivor may have shown a transfer that was never committed, so a transfer can shrink. If the share cannot repay it, the
+ * repayment waits. Release 0.3 cannot store that negative share, and computes the same result in every other case.
+ */
+export function collect(account: Account, others: readonly Account[], added = 0n): Account {
+  const collected = withTransfers(account, others);
+  if (collected.left + added >= 0n) return collected;
+  const growing = others.filter((other) => onItsWay(account, [other]) > 0n);
+  return withTransfers(account, growing);
+}
+
+function withTransfers(account: Account, others: readonly Account[]): Account {
   const own = dotToText(account.name);
   let { left } = account;
   const received = new Map(account.received);
   for (const { name, given } of others) {
     const all = given.get(own) ?? 0n;
     const before = received.get(dotToText(name)) ?? 0n;
-    // A sole survivor may have shown a transfer that was never committed. Once it is spent, it cannot be taken back.
-    if (all === before || left + all < before) continue;
+    if (all === before) continue;
     left += all - before;
     received.set(dotToText(name), all);
   }

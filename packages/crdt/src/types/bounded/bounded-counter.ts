@@ -174,7 +174,7 @@ function prepare(
   writer: Writer,
 ): BoundedCounterOperation | null {
   const { mine, isNew, others, gone, usedAt, observed } = sides(state, writer);
-  const collected = collect(mine, [...others, ...gone]);
+  const collected = collect(mine, [...others, ...gone], request.action === 'add' ? BigInt(request.amount) : 0n);
   const { left } = collected;
   let next = collected;
   let isUse = false;
