@@ -104,6 +104,22 @@ test('an idle tick makes one tick and one flush and schedules nothing', async ()
   expect(replica.events).toEqual([]);
 });
 
+test('a resting node responds to a peer immediately, unless it has just written', async () => {
+  const { replica, loop } = setUp({ tickMs: 2 });
+  replica.rest = 1_000_000;
+  loop.start();
+  await until('the rest', () => replica.ticks >= 3);
+  await turn();
+  const before = replica.flushes;
+  replica.write([{ key: 'k', value: null }]);
+  loop.receive(b, [message]);
+  expect(replica.flushes).toBe(before + 1);
+  loop.receive(b, [message]);
+  loop.receive(b, [message]);
+  await turn();
+  expect(replica.flushes).toBe(before + 2);
+});
+
 test('after a pause of the process there is one tick, not one per missed period', async () => {
   const { replica, loop } = setUp({ tickMs: 10 });
   loop.start();

@@ -40,6 +40,8 @@ export interface TurnLoopOptions {
  * little waits for a few turns.
  */
 const flushMsMax = 2;
+/** A node that has written within this time expects more messages, and collects them into one turn. */
+const writingMs = 100;
 
 /**
  * The turns of one node: events of the sockets, the disk and the clock go into the replica as they come; once per turn
@@ -71,6 +73,7 @@ export class TurnLoop {
   #ticks = 0;
   /** Batches submitted and not yet durable. */
   #batchesOpen = 0;
+  #lastBatchMs = Number.NEGATIVE_INFINITY;
   readonly load: Load = new Load(() => performance.eventLoopUtilization().active, performance.now());
   /** From handing in a batch until it is on disk. */
   readonly syncLatency: Latency = new Latency();
@@ -143,13 +146,13 @@ export class TurnLoop {
   }
 
   receive(from: NodeId, messages: readonly PeerMessage[]): void {
-    // A resting node expects nothing else in this turn, so it responds to a heartbeat without another iteration of the event loop.
-    const isAlone = this.#ticker.resting && !this.#flushScheduled;
+    // An idle node expects nothing else in this turn, so it responds to a heartbeat without another iteration of the event loop.
+    const isResting = this.#ticker.resting && !this.#flushScheduled;
     this.#guard(() => {
       const now = (this.#now ??= this.#options.readClocks());
       this.#takeTicks(now, false);
       for (const message of messages) this.#replica.receive(from, message, now);
-      if (isAlone) this.#flush();
+      if (isResting && now.monoMs - this.#lastBatchMs > writingMs) this.#flush();
       else this.#schedule();
     });
   }
@@ -234,7 +237,10 @@ export class TurnLoop {
     this.#now = null;
     const endMs = performance.now() + flushMsMax;
     const effects = this.#replica.flush(now, () => performance.now() < endMs);
-    if (effects !== null) this.#carryOut(effects);
+    if (effects !== null) {
+      if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
+      this.#carryOut(effects);
+    }
     // After the timers and sockets that are due by now: heartbeats are among them.
     if (this.#replica.isBehind) this.#schedule();
     this.#ticker.settle(now.monoMs, this.#ticked);
