@@ -1,12 +1,11 @@
 #!/usr/bin/env node
 // The command from the packages as they are compiled, one file a module. What people install is bundled; see infra/pack.
-import { setFlagsFromString } from 'node:v8';
 import { holdHangUp } from '../dist/server/hang-up.js';
-import { serverFlags } from '../dist/server-flags.js';
+import { setServerFlags } from '../dist/server-flags.js';
 
 if (process.argv[2] === 'server') {
   holdHangUp();
-  for (const flag of serverFlags) setFlagsFromString(flag);
+  setServerFlags();
 }
 
 // Only now: what is loaded before the flags are set is interpreted.

@@ -1,11 +1,10 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { setFlagsFromString } from 'node:v8';
 import { commandNamed } from './command-named.ts';
 import { CompiledCode } from './compiled-code.ts';
 import type * as Program from './index.ts';
 import { holdHangUp } from './server/hang-up.ts';
-import { serverFlags } from './server-flags.ts';
+import { setServerFlags } from './server-flags.ts';
 
 /** A node has run by then what it runs all the time. */
 const serverKeepAfterMs = 15_000;
@@ -16,7 +15,7 @@ export function start(folder: string): Promise<void> {
   const isServer = name === 'server';
   if (isServer) holdHangUp();
   // Before anything is compiled: the flags are part of what compiled code is good for.
-  if (isServer) for (const flag of serverFlags) setFlagsFromString(flag);
+  if (isServer) setServerFlags();
   const code = new CompiledCode(folder, /^[a-z]+$/.test(name) ? name : 'help', [
     join(folder, 'compiled'),
     join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'skerry'),

@@ -1,3 +1,6 @@
+import { subscribe } from 'node:diagnostics_channel';
+import { setFlagsFromString } from 'node:v8';
+
 /**
  * V8's flags for a node. It has deadlines from its first second on, and nearly all that it runs then it runs for the first time.
  * Compiled at once, without optimizing, that takes less than interpreted until it is found to be worth compiling. What of that has
@@ -12,15 +15,45 @@
  *
  * V8 forgets the shape of a class after two full collections that find no instance, and discards all optimized code that uses it. Readers
  * and writers of bytes live only within a turn, so nearly every hot function would be compiled again and again.
- *
- * By default V8 optimizes a function after some hundred calls. A fleet that connects calls hundreds of functions about that often and then
- * no more, so compiling them took a fifth of its CPU time. Code under real load reaches the higher budget within a second.
  */
-export const serverFlags: readonly string[] = [
+const serverFlags: readonly string[] = [
   '--always-sparkplug',
   '--flush-baseline-code',
   '--heap-growing-percent=150',
-  '--interrupt-budget=300000',
   '--no-parallel-scavenge',
   '--retain-maps-for-n-gc=1000000',
 ];
+
+/** The bytecode that a function runs between two decisions whether to optimize it. `usual` is the default of V8 in Node 20. */
+const interruptBudget = { usual: 67_584, duringBurst: 400_000 };
+/** A burst starts with this many connections in one window, and ends with the first window that has fewer. */
+const burst = { connectionsMin: 20, windowMs: 1_000 };
+
+export function setServerFlags(): void {
+  for (const flag of serverFlags) setFlagsFromString(flag);
+  // Later versions of V8 have no interrupt budget.
+  if (process.versions.node.startsWith('20.')) subscribe('net.server.socket', budgetForBursts(setFlagsFromString));
+}
+
+/**
+ * Returns a listener for accepted connections that delays optimization while a fleet connects. A fleet calls hundreds of functions just
+ * often enough for V8 to optimize them, and then no more, which took a fifth of the node's CPU time. A permanently higher budget costs
+ * a tenth of the write throughput.
+ */
+export function budgetForBursts(setFlag: (flag: string) => void): () => void {
+  let connections = 0;
+  let isRaised = false;
+  const raise = (isBurst: boolean): void => {
+    if (isBurst !== isRaised) setFlag(`--interrupt-budget=${interruptBudget[isBurst ? 'duringBurst' : 'usual']}`);
+    isRaised = isBurst;
+  };
+  const endWindow = (): void => {
+    raise(connections >= burst.connectionsMin);
+    connections = 0;
+    if (isRaised) setTimeout(endWindow, burst.windowMs).unref();
+  };
+  return () => {
+    if (++connections === 1 && !isRaised) setTimeout(endWindow, burst.windowMs).unref();
+    if (connections === burst.connectionsMin) raise(true);
+  };
+}
