@@ -14,20 +14,23 @@ export interface Comparison {
   readonly inFlight: number;
 }
 
-/** In the order of measurement. The first load also warms up the code that sequential sets use. */
+/**
+ * In the order of measurement. The first load also warms up the code that sequential sets use. The loads of the baseline come first,
+ * because V8 compiles slower code for a process that has run other loads than its counterpart.
+ */
 export const comparisons: readonly Comparison[] = [
   { id: 'set-vs-etcd', peer: 'etcd', workload: 'set', inFlight: 256 },
   { id: 'etcd-port-set-vs-etcd', own: 'skerry-etcd', peer: 'etcd', workload: 'set', inFlight: 256 },
   { id: 'set-vs-nats-always', peer: 'nats-always', workload: 'set', inFlight: 256 },
   { id: 'set-vs-previous', peer: 'baseline', workload: 'set', inFlight: 256 },
   { id: 'set-vs-prototype', peer: 'prototype', workload: 'set', inFlight: 256 },
-  { id: 'single-set-latency-vs-etcd', peer: 'etcd', workload: 'set', inFlight: 1 },
-  { id: 'get-vs-etcd', peer: 'etcd', workload: 'get', inFlight: 256 },
-  { id: 'etcd-port-get-vs-etcd', own: 'skerry-etcd', peer: 'etcd', workload: 'get', inFlight: 256 },
   { id: 'local-get-vs-redis', peer: 'redis-always', workload: 'local-get', inFlight: 256 },
   { id: 'local-get-vs-previous', peer: 'baseline', workload: 'local-get', inFlight: 256 },
   { id: 'weak-set-vs-redis-always', peer: 'redis-always', workload: 'weak-set', inFlight: 256 },
   { id: 'weak-set-vs-previous', peer: 'baseline', workload: 'weak-set', inFlight: 256 },
+  { id: 'single-set-latency-vs-etcd', peer: 'etcd', workload: 'set', inFlight: 1 },
+  { id: 'get-vs-etcd', peer: 'etcd', workload: 'get', inFlight: 256 },
+  { id: 'etcd-port-get-vs-etcd', own: 'skerry-etcd', peer: 'etcd', workload: 'get', inFlight: 256 },
 ];
 
 export function isCompared(system: string): boolean {
