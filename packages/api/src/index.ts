@@ -21,6 +21,7 @@ export * from './range.ts';
 export * from './shared-lists.ts';
 export * from './lock-regions.ts';
 export * from './rollback.ts';
+export * from './validation.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {
   changeFields,

@@ -1,0 +1,53 @@
+/** How the value of a key with a schema is parsed. */
+export const valueFormats = ['json', 'yaml', 'toml', 'text'] as const;
+export type ValueFormat = (typeof valueFormats)[number];
+
+/** The format that the key's extension names, and otherwise JSON. */
+export function formatOfKey(key: string): ValueFormat {
+  const extension = /\.(ya?ml|toml|txt)$/i.exec(key)?.[1]?.toLowerCase();
+  if (extension === undefined) return 'json';
+  return extension === 'toml' ? 'toml' : extension === 'txt' ? 'text' : 'yaml';
+}
+
+/** One way in which a value violates a schema. */
+export interface Violation {
+  /** The name of the schema. */
+  readonly schema: string;
+  /** A JSON Pointer to the place in the value, such as `/timeoutMs`. It is empty for the whole value. */
+  readonly path: string;
+  /** The line of that place, from 1, or null if it is unknown. */
+  readonly line: number | null;
+  /** The JSON Schema keyword that failed, or `syntax`, `register` or `limit`. */
+  readonly rule: string;
+  /** What is wrong, such as `/timeoutMs must be an integer`. It never quotes a secret value. */
+  readonly message: string;
+}
+
+/** The result of validating one value. */
+export interface Validation {
+  /** The names of the schemas that apply to the key. */
+  readonly schemas: readonly string[];
+  /** True if one of them marks the key's values as secret. */
+  readonly secret: boolean;
+  /** Empty if the value is valid. */
+  readonly violations: readonly Violation[];
+}
+
+/** Validates values with the schemas that the node knows, and writes nothing. A null value only asks which schemas apply. */
+export interface ValidateOperation {
+  readonly kind: 'validate';
+  readonly entries: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+}
+
+export interface ValidationAnswer {
+  readonly kind: 'validation';
+  /** One for each entry, in order. */
+  readonly results: readonly Validation[];
+}
+
+export const validateEntriesMax = 256;
+
+/** For example `shop/app.yaml, line 1: /timeoutMs must be an integer (schema "app")`. */
+export function violationText(key: string, { schema, line, message }: Violation): string {
+  return `${key}${line === null ? '' : `, line ${line}`}: ${message} (schema "${schema}")`;
+}

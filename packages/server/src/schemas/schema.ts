@@ -1,0 +1,51 @@
+import type { ValueFormat, Violation } from '@skerry/protocol';
+
+/** A schema as a node holds it. A change replaces the object, so its identity can be the key of a cache. */
+export interface Schema {
+  readonly name: string;
+  /** The patterns of the keys that it applies to. */
+  readonly keys: readonly string[];
+  /** Null: the key's extension decides. */
+  readonly format: ValueFormat | null;
+  /** The JSON Schema as it was written, in JSON or YAML. Null checks only the syntax. */
+  readonly schema: string | null;
+  readonly secret: boolean;
+}
+
+/** A value, and all schemas that apply to its key. */
+export interface Candidate {
+  readonly key: string;
+  readonly value: Uint8Array;
+  readonly schemas: readonly Schema[];
+  /** True if any schema of the key is secret, also one that is not among `schemas`. */
+  readonly secret: boolean;
+}
+
+export interface ValidationOptions {
+  /** Callers take turns, so that the slow values of one do not delay the others. Compared by identity. */
+  readonly caller: unknown;
+  /** Work that has not started is dropped if this returns false. */
+  readonly isWanted: () => boolean;
+}
+
+/** The node could not run the validation now, which says nothing about the value. */
+export interface Unavailable {
+  readonly kind: 'error';
+  readonly code: 'OVERLOADED' | 'STOPPING';
+  readonly detail: string;
+}
+
+/** Runs outside the event loop, within limits on time and memory. Its promises never reject. */
+export interface Validator {
+  /** The violations of each candidate, in order. A value that exceeds a limit has a violation with the rule `limit`. */
+  validate(
+    candidates: readonly Candidate[],
+    options: ValidationOptions,
+  ): Promise<{ readonly kind: 'done'; readonly violations: readonly (readonly Violation[])[] } | Unavailable>;
+  /** `problem` says why the text cannot be used as a JSON Schema, and is null if it can. */
+  compile(
+    text: string,
+    options: ValidationOptions,
+  ): Promise<{ readonly kind: 'done'; readonly problem: string | null } | Unavailable>;
+  stop(): void;
+}
