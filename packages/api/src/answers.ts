@@ -6,6 +6,7 @@ import type { LockRegionsAnswer } from './lock-regions.ts';
 import type { Outcome } from './outcome.ts';
 import type { ProgramAnswer } from './program.ts';
 import type { LeasesAnswer } from './leases.ts';
+import type { ValidationAnswer } from './validation.ts';
 import type { ValueView } from './value-types.ts';
 
 export type { Outcome } from './outcome.ts';
@@ -63,6 +64,7 @@ export type Answer =
   | KeyAnswer
   | VotersAnswer
   | LockRegionsAnswer
+  | ValidationAnswer
   | LeasesAnswer
   | HistoryAnswer
   | RangeAnswer

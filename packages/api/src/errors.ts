@@ -205,6 +205,12 @@ const otherErrors = {
     definite: true,
     retry: 'later',
   },
+  SCHEMA_VIOLATION: {
+    text: 'The value violates a schema of its key.',
+    httpStatus: 422,
+    definite: true,
+    retry: 'no',
+  },
 
   // What the HTTP faces add.
   NOT_FOUND: { text: 'The requested resource does not exist.', httpStatus: 404, definite: true, retry: 'no' },

@@ -4,6 +4,7 @@ import type { HistoryOperation, RangeOperation } from './history.ts';
 import type { ProgramOperation } from './program.ts';
 import type { LeaseGrantOperation, LeasesOperation } from './leases.ts';
 import type { LockRegionOperation } from './lock-regions.ts';
+import type { ValidateOperation } from './validation.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
 /**
@@ -51,6 +52,8 @@ export type WriteOperation =
       readonly lease?: string;
       /** Shown in the key's history, as is that of a delete, swap or transaction. */
       readonly message?: string;
+      /** Writes the value without validating it, as in an update, swap or transaction. The server removes this field. */
+      readonly skipSchema?: true;
     }
   /** Deletes a key of any type. */
   | {
@@ -69,6 +72,7 @@ export type WriteOperation =
       readonly change: ValueChange;
       readonly consistent: boolean;
       readonly w?: number;
+      readonly skipSchema?: true;
     }
   | {
       readonly kind: 'swap';
@@ -77,6 +81,7 @@ export type WriteOperation =
       readonly oldValue: Uint8Array | null;
       readonly lease?: string;
       readonly message?: string;
+      readonly skipSchema?: true;
     }
   | {
       readonly kind: 'txn';
@@ -84,6 +89,7 @@ export type WriteOperation =
       readonly then: readonly TxnOperation[];
       readonly otherwise: readonly TxnOperation[];
       readonly message?: string;
+      readonly skipSchema?: true;
     }
   /** Erases the key's past values from the history of every region. */
   | { readonly kind: 'purge'; readonly key: string }
@@ -219,6 +225,7 @@ export type ControlOperation =
   /** Raises the cluster version to this release, if every node of every region runs it. */
   | { readonly kind: 'finalizeUpgrade' }
   | LockRegionOperation
+  | ValidateOperation
   | { readonly kind: 'regions' }
   /** Returns the voting regions, as this region's quorum knows them. */
   | { readonly kind: 'voters' }

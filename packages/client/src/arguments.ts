@@ -108,6 +108,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     dryRun: yesOrNo,
     atomic: yesOrNo,
     enabled: yesOrNo,
+    skipSchema: yesOrNo,
     revision: orNull(number),
     message: orNull(text),
     ifVersion: textOrNull,

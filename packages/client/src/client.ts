@@ -485,7 +485,7 @@ export class Client extends HistoryCalls {
     return response;
   }
 
-  protected override get limits(): ClientLimits | null {
+  override get limits(): ClientLimits | null {
     return this.#regions.welcome?.limits ?? null;
   }
 

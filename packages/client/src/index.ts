@@ -32,6 +32,7 @@ export type {
   RegionCount,
   ReplicatedResponse,
   Response,
+  SchemaOptions,
   SetOptions,
   StalenessOptions,
   SwapOptions,
@@ -46,5 +47,6 @@ export type {
   WriteResponse,
 } from './types.ts';
 export type * from './operations/history-types.ts';
-export type { HistoryStatus, LockRegionRule, SkippedKey } from '@skerry/protocol';
+export type { ValueToValidate } from './operations/schema-calls.ts';
+export type { ClientLimits, HistoryStatus, LockRegionRule, SkippedKey, Validation, Violation } from '@skerry/protocol';
 export type { AccessTokenSource } from './connection/access-token.ts';

@@ -157,8 +157,14 @@ export interface MessageOptions {
   readonly message?: string;
 }
 
+/** Options for writes that a node validates. */
+export interface SchemaOptions {
+  /** Writes the value although it may violate a schema. This needs the right to operate, and is audited. */
+  readonly skipSchema?: boolean;
+}
+
 /** Options for `db.txn()`. */
-export interface TxnOptions extends CallOptions, MessageOptions {}
+export interface TxnOptions extends CallOptions, MessageOptions, SchemaOptions {}
 
 /** Options for writing a value of any type. */
 export interface UpdateOptions extends ConsistencyOptions {
@@ -167,7 +173,7 @@ export interface UpdateOptions extends ConsistencyOptions {
 }
 
 /** Options for `db.set()`. */
-export interface SetOptions extends UpdateOptions, MessageOptions {
+export interface SetOptions extends UpdateOptions, MessageOptions, SchemaOptions {
   /**
    * The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. Only consistent
    * writes can use a lease.
@@ -176,7 +182,7 @@ export interface SetOptions extends UpdateOptions, MessageOptions {
 }
 
 /** Options for `db.swap()`. */
-export interface SwapOptions extends CallOptions, MessageOptions {
+export interface SwapOptions extends CallOptions, MessageOptions, SchemaOptions {
   /** The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. */
   readonly lease?: string;
 }

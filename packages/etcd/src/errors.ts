@@ -105,7 +105,8 @@ export function errorOf({ code, detail }: Extract<Answer, { kind: 'error' }>, ha
   // A node enables history when it starts with a front end, so that error passes.
   if (retry !== 'no' || code === 'HISTORY_DISABLED') return refusal('UNAVAILABLE', reason);
   if (code === 'LIMIT_EXCEEDED') return refusal('RESOURCE_EXHAUSTED', reason);
-  return refusal(httpStatus === 400 || httpStatus === 413 ? 'INVALID_ARGUMENT' : 'FAILED_PRECONDITION', reason);
+  const isInvalid = httpStatus === 400 || httpStatus === 413 || code === 'SCHEMA_VIOLATION';
+  return refusal(isInvalid ? 'INVALID_ARGUMENT' : 'FAILED_PRECONDITION', reason);
 }
 
 /** Throws if an operation timed out. */

@@ -18,6 +18,9 @@ export const regionsFeature = 'regions';
 /** The node accepts `message` on a write, `flags` in a transaction, and the operations on the history. */
 export const historyFeature = 'history';
 
+/** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write, so that a client that only reads sends nothing. */
+export const schemasFeature = 'schemas';
+
 /** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
 export const nodeFeatures: FeaturesMessage = {
   kind: 'features',

@@ -3,6 +3,7 @@ import { errorCodes, type ErrorCode } from '@skerry/api';
 import { httpViewSchema, type HttpView } from './http-values.ts';
 import { httpTxnResultSchema, type HttpTxnResult } from './http-transactions.ts';
 import type { Outcome, ReceiptState } from '@skerry/api';
+import { httpViolationSchema, type HttpViolation } from './http-schemas.ts';
 
 /**
  * Bodies of the HTTP face (docs/http.md). JSON carries a value as text; bytes that are not UTF-8 as base64, and then
@@ -98,6 +99,8 @@ export interface HttpProblem {
   /** Both are set if a write with `regions` timed out after this region had committed it. */
   readonly outcome?: 'applied';
   readonly replicatedTo?: readonly string[];
+  /** The first stored values that keep a schema from being set. */
+  readonly violations?: readonly HttpViolation[];
   /** The region that refused. */
   readonly region?: string;
 }
@@ -185,5 +188,6 @@ export const httpProblemSchema: z.ZodType<HttpProblem> = z.strictObject({
   deleted: z.int().min(0).exactOptional(),
   outcome: z.literal('applied').exactOptional(),
   replicatedTo,
+  violations: z.array(httpViolationSchema).exactOptional(),
   region: z.string().exactOptional(),
 });

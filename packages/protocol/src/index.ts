@@ -28,6 +28,7 @@ export {
   afterFeature,
   historyFeature,
   regionsFeature,
+  schemasFeature,
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,
@@ -76,6 +77,16 @@ export {
   type HttpTxnResult,
 } from './http-transactions.ts';
 export type { HttpChange, HttpHistoryResponse, HttpRollbackResponse } from './http-history.ts';
+export {
+  httpSchemaBodySchema,
+  type HttpSchemaBody,
+  type HttpSchemaResponse,
+  type HttpSchemasResponse,
+  type HttpSchemaSummary,
+  type HttpValidationResponse,
+  type HttpViolation,
+  type HttpViolationsResponse,
+} from './http-schemas.ts';
 export { httpFaces, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
 export { hasFlags, isFlags, noKey } from '@skerry/api';

@@ -54,6 +54,7 @@ import type {
   WatchEvent,
   WriteId,
 } from '@skerry/api';
+import { validationAnswers, validationOperations, validationRecords } from './validation-layouts.ts';
 
 const leasePattern = /^[A-Za-z0-9._-]{1,64}$/;
 const decimalPattern = /^(?:0|-?[1-9][0-9]*)$/;
@@ -129,18 +130,39 @@ const memberSpec: RecordField<MemberSpec> = record<MemberSpec>('new member', {
 });
 
 const message = added(text);
+const skipSchema = added(yes);
 
 export const operationLayout: UnionField<Operation | ControlOperation> = union<Operation | ControlOperation>(
   'operation',
   {
     get: [0, { key: keyText, consistent: bool, r: optional(positive) }],
-    set: [1, { key: keyText, value: binary, consistent: bool, w: optional(positive), lease: optional(lease), message }],
-    swap: [2, { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease), message }],
+    set: [
+      1,
+      {
+        key: keyText,
+        value: binary,
+        consistent: bool,
+        w: optional(positive),
+        lease: optional(lease),
+        message,
+        skipSchema,
+      },
+    ],
+    swap: [
+      2,
+      { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease), message, skipSchema },
+    ],
     delete: [3, { key: keyText, consistent: bool, w: optional(positive), message, remoteOnly: added(bool) }],
     list: [4, { prefix: keyText, after: keyText, limit: positive, consistent: bool, keysOnly: bool }],
     txn: [
       5,
-      { compares: list(compareLayout), then: list(txnOperationLayout), otherwise: list(txnOperationLayout), message },
+      {
+        compares: list(compareLayout),
+        then: list(txnOperationLayout),
+        otherwise: list(txnOperationLayout),
+        message,
+        skipSchema,
+      },
     ],
     watch: [6, { key: keyText, prefix: bool, cursor: textOrNil }],
     receipt: [7, { receipt: text, wait: bool }],
@@ -153,7 +175,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     transferLeadership: [14, { partition: nullable(integer(0, 65_535)), to: nullable(nodeName) }],
     changeMembers: [15, { add: list(memberSpec), remove: list(nodeName) }],
     read: [16, { key: keyText, type: valueType, consistent: bool, r: optional(positive) }],
-    update: [17, { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive) }],
+    update: [17, { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive), skipSchema }],
     regions: [18, {}],
     addRegion: [19, { region: regionName, urls: list(text) }],
     evictRegion: [20, { region: regionName }],
@@ -168,6 +190,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     ...leaseOperations,
     ...intervalOperations,
     ...programOperations,
+    ...validationOperations,
   },
   'UNKNOWN_OPERATION',
 );
@@ -339,6 +362,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   ...leaseAnswers,
   ...intervalAnswers,
   ...programAnswers,
+  ...validationAnswers,
 });
 
 const requestId = integer(0, 0xffff_ffff);
@@ -411,6 +435,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   ...leaseRecords,
   ...intervalRecords,
   ...programRecords,
+  ...validationRecords,
 ];
 
 export type ServerControlMessage = Exclude<ServerMessage, { readonly kind: 'answer' }>;

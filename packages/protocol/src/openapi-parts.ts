@@ -44,6 +44,11 @@ export const regions: JsonObject = query(
   { ...text, pattern: '^(majority|all|[1-9][0-9]{0,8})$' },
   'How many voting regions a consistent request waits for, including this one. The default is 1.',
 );
+export const skipSchema: JsonObject = query(
+  'skipSchema',
+  flag,
+  'Write without validating against schemas. Requires the right to operate, and is audited.',
+);
 export const raw: JsonObject = query('raw', flag, 'Return only the value, regardless of the Accept header.');
 export const copies = (name: 'r' | 'w'): JsonObject =>
   query(

@@ -14,6 +14,7 @@ import {
   path,
   regions,
   session,
+  skipSchema,
   text,
   timeout,
   type JsonObject,
@@ -43,7 +44,7 @@ export const transactionPaths: JsonObject = {
       ...operation(
         'runTransaction',
         'Atomically run the operations in then if all conditions hold, and otherwise those in else.',
-        [blocking, timeout, regions, idempotencyKey, session],
+        [blocking, timeout, regions, skipSchema, idempotencyKey, session],
         { 200: { description: 'The branch that ran, and its results.', content: json('TxnResponse') } },
       ),
       requestBody: { required: true, content: json('TxnBody') },

@@ -35,6 +35,7 @@ import {
   refusedContent,
   regions,
   session,
+  skipSchema,
   text,
   timeout,
   ttl,
@@ -45,6 +46,7 @@ import {
 import { documentOperations, documentSchemas } from './openapi-documents.ts';
 import { transactionPaths, transactionSchemas } from './openapi-transactions.ts';
 import { jsonSchemaOf, statusAnswerSchema } from './schemas.ts';
+import { schemaPaths, schemaSchemas } from './openapi-schemas.ts';
 
 interface Face extends HttpFace {
   readonly type: ValueType;
@@ -76,6 +78,7 @@ const schemas: Readonly<Record<string, z.ZodType>> = {
   ...documentSchemas,
   ...transactionSchemas,
   ...historySchemas,
+  ...schemaSchemas,
   ConflictsResponse: httpConflictsResponseSchema,
   RegionsResponse: httpRegionsResponseSchema,
   StatusResponse: statusAnswerSchema,
@@ -113,6 +116,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
               lease,
               ttl,
               message,
+              skipSchema,
               ifMatch,
               ifNoneMatch,
               idempotencyKey,
@@ -139,7 +143,19 @@ export function openApiDocument(options: { readonly version: string; readonly se
           ...operation(
             'swapKey',
             'Compare and swap: write newValue if the current value is oldValue. Null means that the key does not exist.',
-            [blocking, timeout, regions, lease, ttl, message, ifMatch, ifNoneMatch, idempotencyKey, session],
+            [
+              blocking,
+              timeout,
+              regions,
+              lease,
+              ttl,
+              message,
+              skipSchema,
+              ifMatch,
+              ifNoneMatch,
+              idempotencyKey,
+              session,
+            ],
             {
               200: keyAnswer,
               409: {
@@ -193,6 +209,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
       ...Object.fromEntries(httpFaces.map((face) => [`/v1/${face.path}/{key}`, value(face)])),
       ...transactionPaths,
       ...historyPaths,
+      ...schemaPaths,
       '/v1/regions': {
         get: operation('listRegions', 'List the regions and the replication lag in both directions.', [timeout], {
           200: { description: 'All known regions.', content: json('RegionsResponse') },

@@ -21,6 +21,7 @@ import { changeFields, errorCodes, isErrorCode, valueTypes, type ErrorCode } fro
 import { leaseAnswerSchemas, leaseOperationSchemas } from './lease-schemas.ts';
 import type { ClientMessage, ServerMessage } from './messages.ts';
 import type { Answer, ControlOperation, FieldKinds, Operation, ValueChange, ValueType, ValueView } from '@skerry/api';
+import { validationSchema } from './http-schemas.ts';
 
 /**
  * Every message once more as zod 4 schemas: for JSON (the HTTP face), for the OpenAPI document, for the tripwire that
@@ -118,6 +119,7 @@ const memberSpec = z.strictObject({
 });
 
 const message = text.exactOptional();
+const skipSchema = z.literal(true).exactOptional();
 const historyQuery = { key, prefix: z.boolean(), limit: positive, consistent: z.boolean() };
 
 const operation = z.discriminatedUnion('kind', [
@@ -130,6 +132,7 @@ const operation = z.discriminatedUnion('kind', [
     w: positive.exactOptional(),
     lease: lease.exactOptional(),
     message,
+    skipSchema,
   }),
   z.strictObject({
     kind: z.literal('swap'),
@@ -138,6 +141,7 @@ const operation = z.discriminatedUnion('kind', [
     oldValue: bytesOrNull,
     lease: lease.exactOptional(),
     message,
+    skipSchema,
   }),
   z.strictObject({
     kind: z.literal('delete'),
@@ -161,6 +165,7 @@ const operation = z.discriminatedUnion('kind', [
     then: z.array(txnOperation),
     otherwise: z.array(txnOperation),
     message,
+    skipSchema,
   }),
   z.strictObject({ kind: z.literal('watch'), key, prefix: z.boolean(), cursor: text.nullable() }),
   z.strictObject({ kind: z.literal('receipt'), receipt: text, wait: z.boolean() }),
@@ -187,12 +192,14 @@ const operation = z.discriminatedUnion('kind', [
     change: valueChange,
     consistent: z.boolean(),
     w: positive.exactOptional(),
+    skipSchema,
   }),
   z.strictObject({ kind: z.literal('regions') }),
   z.strictObject({ kind: z.literal('addRegion'), region, urls: z.array(text) }),
   z.strictObject({ kind: z.literal('evictRegion'), region }),
   z.strictObject({ kind: z.literal('splitPartitions'), count: positive }),
   z.strictObject({ kind: z.literal('voters') }),
+  z.strictObject({ kind: z.literal('validate'), entries: z.array(z.strictObject({ key, value: bytesOrNull })) }),
   z.strictObject({ kind: z.literal('lockRegions') }),
   z.strictObject({ kind: z.literal('setLockRegion'), prefix: key, region: region.nullable() }),
   z.strictObject({ kind: z.literal('forceVoters'), region, voting: z.boolean() }),
@@ -388,6 +395,7 @@ const answer = z.discriminatedUnion('kind', [
       }),
     ),
   }),
+  z.strictObject({ kind: z.literal('validation'), results: z.array(validationSchema) }),
   z.strictObject({ kind: z.literal('done') }),
   z.strictObject({ kind: z.literal('error'), code, detail: text, ticket }),
   z.strictObject({

@@ -1,6 +1,7 @@
 import { nodeId, regionId, type NodeId } from '@skerry/base';
 import type { ErrorCode } from '@skerry/protocol';
 import {
+  currentRelease,
   handshakeWords,
   previousRelease,
   releaseText,
@@ -44,6 +45,9 @@ import { advertisedUrls, contactsOf, helloOf, type NodeServerParts, type Urls } 
 import { isOpen } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
 import { OpenRequests } from './requests.ts';
+import { SchemaStage } from './schemas/schema-stage.ts';
+import { Schemas } from './schemas/schemas.ts';
+import { WorkerValidator } from './schemas/validator/worker-validator.ts';
 import type { Caller } from './access/table.ts';
 import type { Facts } from './admin/news.ts';
 
@@ -57,6 +61,7 @@ export class NodeServer {
   readonly #parts: NodeServerParts;
   readonly #requests: OpenRequests;
   readonly access: NodeAccess;
+  readonly #schemas: Schemas;
   readonly origins: Origins;
   readonly maintenance: Maintenance;
   readonly #gateway: ClientGateway;
@@ -91,7 +96,9 @@ export class NodeServer {
     const tls = (callers: ServerTls['callers']): ServerTls | null =>
       certificates === null ? null : { certificates, callers };
     this.#node = nodeId(config.node);
-    this.access = new NodeAccess(config, log);
+    this.access = new NodeAccess(config, log, () => this.#replica?.clusterVersion === currentRelease);
+    this.#schemas = new Schemas(this.access.schemas, new WorkerValidator(config.clientLimits));
+    const schemas = new SchemaStage(this.#schemas, regionId(config.region));
     const callerOf = (token: string | null): Caller => this.access.table.callerOf(token);
     this.#requests = new OpenRequests(
       {
@@ -101,7 +108,7 @@ export class NodeServer {
         watchProgress: (handle) => this.#loop?.watchProgress(handle),
         msSinceOtherWriter: (partition) => this.#replica?.msSinceOtherWriter(partition) ?? Infinity,
       },
-      { access: this.access, partitionCount: config.partitions, limits: config.limits },
+      { access: this.access, schemas, partitionCount: config.partitions, limits: config.limits },
     );
     // Nobody is greeted or served before the loop is there.
     const clusterNowMs = (): number => this.#loop?.clusterNowMs() ?? 0;
@@ -134,6 +141,7 @@ export class NodeServer {
     };
     this.#http = new HttpApi({
       ...forApis,
+      schemas: this.#schemas,
       version,
       tls: tls(config.tlsClients ? 'required' : 'none'),
       region: config.region,
@@ -416,6 +424,7 @@ export class NodeServer {
     clearInterval(this.#reporter);
     this.#parts.certificates?.stop();
     this.access.stop();
+    this.#schemas.validator.stop();
     this.#peerListener?.close();
     this.#bootstrapCheck?.stop();
   }

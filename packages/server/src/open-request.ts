@@ -27,6 +27,8 @@ export class RequestSource {
   /** A connection orders its requests and receives credit. Other sources share their flows with all requests of their caller. */
   readonly isConnection: boolean;
   readonly open: LinkedList<OpenRequest> = new LinkedList();
+  /** The writes that wait for their validation, and then those that wait for queries of the node. */
+  validating: HeldWrites | null = null;
   held: HeldWrites | null = null;
   #tagMax = -1;
 

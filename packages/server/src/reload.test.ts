@@ -14,7 +14,13 @@ let parts: LiveParts;
 beforeEach(() => {
   lines = [];
   const [config, log] = [load({ bootstrapToken: 'the-first-of-the-tokens' }), keptLog(lines)];
-  parts = { config, log, certificates: null, access: new NodeAccess(config, log), origins: new Origins([]) };
+  parts = {
+    config,
+    log,
+    certificates: null,
+    access: new NodeAccess(config, log, () => true),
+    origins: new Origins([]),
+  };
 });
 
 test('a limit changes where it is read, and a port stays', () => {

@@ -3,7 +3,7 @@ import { isWrite, parseTicket, partitionOf, partitionOfQueue, queueOf, type Requ
 import { type Answer, type ClientRequest, type NodeAnswer, type Effects, type RequestHandle } from '@skerry/replica';
 import { isAdministration, keysNamedBy } from './access/decide.ts';
 import { Delays } from './access/delays.ts';
-import { authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
+import { asInquiry, authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
 import { OpenChanges } from './access/open-changes.ts';
 import { bytesIn, overLimitOf } from './access/rate-limit.ts';
@@ -14,6 +14,7 @@ import { AdmissionQueue, creditMin, Flow, type AdmissionHost } from './admission
 import { ResponsePacer } from './admission/response-pacer.ts';
 import { answerBytes } from './clients/answer-bytes.ts';
 import { OpenRequest, RequestSource, type RequestOwner } from './open-request.ts';
+import type { SchemaStage } from './schemas/schema-stage.ts';
 
 export type { RequestOwner } from './open-request.ts';
 
@@ -29,13 +30,23 @@ export interface RequestTarget {
 
 export interface OpenRequestsOptions extends Pick<AdmissionHost<OpenRequest>, 'nowMs' | 'later'> {
   readonly access: RequestAccess;
+  readonly schemas: SchemaStage | null;
   readonly partitionCount: number;
   /** `requestsOpenMax` also bounds each admission queue. It can change while the node runs. */
   readonly limits: { readonly requestsOpenMax: number };
 }
 
+/** An authorized request. Its timeout counts from `sinceMs`. */
+interface Validating {
+  readonly schemas: SchemaStage;
+  readonly request: ClientRequest;
+  readonly judged: Inquiry | Judgement;
+  readonly sinceMs: number;
+}
+
 const defaults: OpenRequestsOptions = {
   access: { audit: null, isKnown: true, nowMs: () => Date.now() },
+  schemas: null,
   partitionCount: 1,
   limits: { requestsOpenMax: 20_000 },
   nowMs: () => performance.now(),
@@ -62,7 +73,7 @@ const queueFull: Answer = {
   detail: 'node busy; retry or raise limits.requestsOpenMax',
 };
 
-/** The node's table of open requests, and the admit stage of every API: admission control, then access control. */
+/** The node's table of open requests, and the admit stage of every API: admission control, access control, then schemas. */
 export class OpenRequests {
   readonly #target: RequestTarget;
   readonly #options: OpenRequestsOptions;
@@ -154,7 +165,9 @@ export class OpenRequests {
     const wasQueued = open.phase === 'queued';
     this.#close(open, null, null);
     for (const query of open.queries ?? []) this.cancel(query);
-    if (!wasQueued && open.source.held?.drop(handle) !== true && !outlivesOwner(open.request))
+    const { validating, held } = open.source;
+    const wasHeld = validating?.drop(handle) === true || held?.drop(handle) === true;
+    if (!wasQueued && !wasHeld && !outlivesOwner(open.request))
       this.#target.cancel(this.#watches.replicaHandleOf(handle));
     this.#watches.remove(handle);
   }
@@ -262,28 +275,69 @@ export class OpenRequests {
   }
 
   #authorize(open: OpenRequest, nowMs: number): void {
-    const { caller, held } = open.source;
+    const { caller, isConnection, validating, held } = open.source;
+    const { access, schemas } = this.#options;
     const request = afterWaiting(open.request, nowMs - open.arrivedMs, open.timeoutMs);
-    const judged = caller === null ? { request, show: null } : judge(request, caller, this.#options.access);
-    if ('queries' in judged || held?.blocks(request) === true) this.#hold(open, judged, nowMs);
+    if (caller === null) return this.#pass(open, { request, show: null });
+    const judged = judge(request, { caller, isNative: isConnection }, access);
+    if ('answer' in judged) this.#pass(open, judged);
+    else if (schemas !== null && (schemas.concerns(request.operation) || validating?.blocks(request) === true))
+      this.#validate(open, { schemas, request, judged, sinceMs: nowMs });
+    else if ('queries' in judged || held?.blocks(request) === true) this.#hold(open, judged, nowMs);
     else this.#pass(open, judged);
+  }
+
+  /** Holds a request, without its admission slot, until its values and those of earlier writes of its keys are validated. */
+  #validate(open: OpenRequest, { schemas, request, judged, sinceMs }: Validating): void {
+    const { handle, source, flow } = open;
+    const validating = (source.validating ??= new HeldWrites({ needsQuorum: false }));
+    validating.hold(handle, request);
+    flow?.queue.park(open, flow, null);
+    if (open.rejectAfterMs !== null && request.timeoutMs !== null)
+      this.#options.later(request.timeoutMs, this.#rejectionIfHeld(validating, handle));
+    const ask = (query: ClientRequest): Promise<Answer> => {
+      // The query needs a quorum, and the write that follows it changes nothing, so later writes need not wait.
+      validating.leaveOrder(handle);
+      return new Promise((resolve) => {
+        if (this.#open.has(handle))
+          open.queries = [this.open({ onAnswer: (_, answer) => resolve(answer) }, query, null)];
+      });
+    };
+    const caller = source.isConnection ? source : source.caller?.name;
+    const context = { caller, partition: this.#partitionOf(request), isWanted: () => validating.has(handle), ask };
+    void schemas
+      .check(request, context)
+      .then((answer) =>
+        validating.release(handle, () => this.#hold(open, answer === null ? judged : { answer }, sinceMs)),
+      );
+  }
+
+  /** The timer outlives the request, so its callback must not keep the request's values. */
+  #rejectionIfHeld(validating: HeldWrites, handle: RequestHandle): () => void {
+    return () => {
+      if (validating.drop(handle)) this.deliver([{ handle, answer: rejection }]);
+    };
   }
 
   /** Holds a request until its queries have responses, and earlier writes of its keys have been passed on. */
   #hold(open: OpenRequest, judged: Inquiry | Judgement, sinceMs: number): void {
-    const { queries, conclude } = 'queries' in judged ? judged : { queries: [], conclude: () => judged };
-    const held = (open.source.held ??= new HeldWrites());
+    const { queries, conclude } = asInquiry(judged);
+    const held = (open.source.held ??= new HeldWrites({ needsQuorum: true }));
     held.hold(open.handle, open.request);
     const answers: Answer[] = [];
+    let missing = queries.length;
     const pass = (): void => {
       const final = conclude(answers);
       const waitedMs = this.#options.nowMs() - sinceMs;
       this.#pass(open, 'request' in final ? { ...final, request: afterWaiting(final.request, waitedMs) } : final);
     };
-    const onAnswer = (_tag: number, answer: Answer): void => {
-      if (answers.push(answer) === queries.length) held.release(open.handle, pass);
-    };
-    open.queries = queries.map((query) => this.open({ onAnswer }, query, null));
+    open.queries = queries.map((query, at) => {
+      const onAnswer = (_tag: number, answer: Answer): void => {
+        answers[at] = answer;
+        if (--missing === 0) held.release(open.handle, pass);
+      };
+      return this.open({ onAnswer }, query, null);
+    });
     if (queries.length === 0) held.release(open.handle, pass);
   }
 

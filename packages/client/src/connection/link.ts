@@ -5,6 +5,7 @@ import {
   knowsAddedFields,
   knowsLaterTypes,
   protocolVersion,
+  schemasFeature,
   type ClientMessage,
   type ErrorCode,
   type GoodbyeMessage,
@@ -65,6 +66,8 @@ const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAM
 export class Link {
   /** The request fields that the node accepts beyond those of 0.2. */
   features: ReadonlySet<string> = new Set();
+  /** True of nodes since 0.4. */
+  announcesRelease = false;
   /** The voting regions as the node knows them; null if it does not announce them. */
   voters: AnnouncedVoters | null = null;
   readonly url: string;
@@ -76,6 +79,7 @@ export class Link {
   #welcomedMs = 0;
   #goodbye: GoodbyeMessage | null = null;
   #down = false;
+  #hasSentFeatures = false;
   #queue: ClientMessage[] = [];
   #queueBytes = 0;
   /** Messages of the queue that read local views. */
@@ -171,6 +175,10 @@ export class Link {
   /** Queued until the end of the turn; all messages of a turn travel together, or in a few frames where that is better. */
   send(message: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
+    if (!this.#hasSentFeatures && this.announcesRelease && message.kind === 'request' && message.id !== undefined) {
+      this.#hasSentFeatures = true;
+      this.#queue.push({ kind: 'features', features: [schemasFeature] });
+    }
     if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
     // One request may have as much as a frame: what came before it goes by itself.
     if (this.#queueBytes + estimateBytes > frameTargetBytes) this.#flush();
@@ -279,6 +287,7 @@ export class Link {
     for (const message of messages) {
       if (message.kind !== 'features') continue;
       this.features = new Set(message.features);
+      this.announcesRelease = message.features.some((word) => word.startsWith('release='));
       this.voters = votersIn(message.features);
     }
     const rest: ServerMessage[] = [];

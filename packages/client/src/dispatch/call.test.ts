@@ -46,6 +46,18 @@ describe('a write that is not blocking', () => {
     }
   });
 
+  it.each([
+    [{}, true],
+    [{ ticket: 't' }, false],
+  ])('reports the schema violation %j of a retry as definite: %s', (ticket, definite) => {
+    const call = write();
+    call.ready(start);
+    call.lost(start);
+    call.ready(start);
+    const violation = { kind: 'error', code: 'SCHEMA_VIOLATION', detail: '', ...ticket } as const;
+    expect(call.answered(violation, start)).toMatchObject(failed('SCHEMA_VIOLATION', definite));
+  });
+
   it('is sent again as a retry after its connection was lost', () => {
     const call = write();
     call.ready(start);

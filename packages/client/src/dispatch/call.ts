@@ -52,6 +52,8 @@ export class Call {
     if (answer.kind !== 'error') return this.#settle({ kind: 'answer', answer });
     this.#phase = 'waiting';
     if (this.#options.write && (answer.ticket !== undefined || answer.code === 'STOPPING')) this.#mayBeApplied = true;
+    // A node reports a violation without a ticket only once it knows that no earlier attempt can be applied.
+    else if (answer.code === 'SCHEMA_VIOLATION') this.#mayBeApplied = false;
     if (answer.code === 'SESSION_EXPIRED' && !this.#mayBeApplied) {
       const greeting = greetings[this.#renewals++];
       if (greeting !== undefined) return { kind: 'renew', greeting };

@@ -1,15 +1,22 @@
-import { hasFlags, historyFeature, regionsFeature, type ErrorCode, type RequestMessage } from '@skerry/protocol';
+import {
+  deliveryPrefix,
+  hasFlags,
+  historyFeature,
+  regionsFeature,
+  type ErrorCode,
+  type RequestMessage,
+} from '@skerry/protocol';
 import type { Link } from '../connection/link.ts';
 import type { CallRequest } from './call-entry.ts';
 
-type Node = Pick<Link, 'features' | 'url'>;
+type Node = Pick<Link, 'features' | 'url' | 'announcesRelease'>;
 
 const historyOperations: ReadonlySet<string> = new Set(['history', 'range', 'purge', 'historyStatus', 'setHistory']);
 
 /** Why the node's version cannot serve the request; null: it can. */
 export function refusalOfFeatures(
   { regions, operation }: CallRequest,
-  { features, url }: Node,
+  { features, url, announcesRelease }: Node,
 ): { readonly code: ErrorCode; readonly detail: string } | null {
   if (regions !== undefined && !features.has(regionsFeature))
     return { code: 'UPGRADE_FIRST', detail: `regions requires version 0.3 on ${url}` };
@@ -19,17 +26,16 @@ export function refusalOfFeatures(
     return { code: 'UPGRADE_FIRST', detail: `lock regions require version 0.3 on ${url}` };
   if (operation.kind === 'txn' && !features.has(historyFeature) && hasFlags(operation))
     return { code: 'UPGRADE_FIRST', detail: `flags require version 0.3 on ${url}` };
+  if (!announcesRelease && operation.kind === 'validate')
+    return { code: 'UPGRADE_FIRST', detail: `schemas require version 0.4 on ${url}` };
+  if (!announcesRelease && operation.kind === 'get' && operation.key.startsWith(deliveryPrefix))
+    return { code: 'UPGRADE_FIRST', detail: `plans require version 0.4 on ${url}` };
   return null;
-}
-
-/** Nodes announce their release since 0.4. */
-function announcesRelease({ features }: Node): boolean {
-  return [...features].some((word) => word.startsWith('release='));
 }
 
 /**
  * Adds `regions`. Drops the fields that the node would reject: without `history` its region records no message, and before 0.4 its
- * cluster is not finalized, which makes `remoteOnly` void.
+ * cluster is not finalized, which makes `remoteOnly` and `skipSchema` void.
  */
 export function withAddedFields(
   message: RequestMessage,
@@ -38,8 +44,12 @@ export function withAddedFields(
 ): RequestMessage {
   const sent = regions === undefined ? message : { ...message, regions };
   let known = operation;
-  if (known.kind === 'delete' && 'remoteOnly' in known && !announcesRelease(node)) {
+  if (known.kind === 'delete' && 'remoteOnly' in known && !node.announcesRelease) {
     const { remoteOnly: _, ...rest } = known;
+    known = rest;
+  }
+  if (!node.announcesRelease && 'skipSchema' in known) {
+    const { skipSchema: _, ...rest } = known;
     known = rest;
   }
   if ('message' in known && !node.features.has(historyFeature)) {

@@ -6,7 +6,7 @@ import {
   type ControlOperation,
   type Operation,
 } from '@skerry/protocol';
-import { otherPartitions, txnBytes, txnPartition } from './txn-traits.ts';
+import { entryBytes, otherPartitions, txnBytes, txnPartition } from './txn-traits.ts';
 
 /** What the dispatcher needs to know of an operation. */
 export interface Traits {
@@ -46,6 +46,8 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'voters':
     case 'lockRegions':
       return other;
+    case 'validate':
+      return { ...other, patient: true, bytes: operation.entries.reduce((sum, entry) => sum + entryBytes(entry), 64) };
     case 'leases':
       return { ...other, patient: operation.waitAbove !== undefined };
     case 'receipt':

@@ -29,3 +29,8 @@ export function txnBytes(compares: readonly Compare[], operations: readonly TxnO
     bytes += 64 + 3 * operation.key.length + (operation.kind === 'set' ? operation.value.length : 0);
   return bytes;
 }
+
+/** About how many bytes a key and its value take in a request. */
+export function entryBytes({ key, value }: { readonly key: string; readonly value: Uint8Array | null }): number {
+  return 64 + 3 * key.length + (value?.length ?? 0);
+}

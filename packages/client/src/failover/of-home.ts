@@ -41,6 +41,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'conflicts':
     case 'purge':
     case 'lockRegions':
+    case 'validate':
     case 'watch':
       return !failover;
     case 'status':

@@ -5,7 +5,6 @@ import {
   rollback,
   type Answer,
   type AskOperation,
-  type ClientLimits,
   type HistoryStatus,
   type PastState,
 } from '@skerry/protocol';
@@ -14,7 +13,7 @@ import { checkKnownOptions, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, Form, GetOptions, MessageOptions, Response, ValueOf } from '../types.ts';
 import { checkKey, checkPrefix, responseIn, responseOf, toEntry } from '../values.ts';
-import { ClusterCalls } from './cluster-calls.ts';
+import { SchemaCalls } from './schema-calls.ts';
 import type {
   Change,
   DiffOptions,
@@ -30,13 +29,10 @@ const pageLimitDefault = 256;
 const callNames = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions'];
 const historyNames = ['prefix', 'since', 'limit', 'before', 'consistent', 'as', ...callNames];
 const diffNames = ['prefix', 'revision', 'time', 'as', ...callNames];
-const rollbackNames = ['dryRun', 'atomic', 'all', 'ifVersion', 'message', ...diffNames];
+const rollbackNames = ['dryRun', 'atomic', 'all', 'ifVersion', 'message', 'skipSchema', ...diffNames];
 
 /** The client's calls on the history of registers. Revisions belong to one region, so these calls never fail over. */
-export abstract class HistoryCalls extends ClusterCalls {
-  /** The limits of the connected node, or null while there is none. */
-  protected abstract get limits(): ClientLimits | null;
-
+export abstract class HistoryCalls extends SchemaCalls {
   /** Lists one page of the changes of a key, or of a prefix with `prefix: true`, as the home region committed them. */
   async history<F extends Form = 'text'>(
     key: string,

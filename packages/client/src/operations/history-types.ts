@@ -1,5 +1,13 @@
 import type { HistoryEntry, Outcome, SkippedKey } from '@skerry/protocol';
-import type { CallOptions, ConsistencyOptions, Form, MessageOptions, View, WriteResponse } from '../types.ts';
+import type {
+  CallOptions,
+  ConsistencyOptions,
+  Form,
+  MessageOptions,
+  SchemaOptions,
+  View,
+  WriteResponse,
+} from '../types.ts';
 
 /** Options for `db.history()`. */
 export interface HistoryOptions<F extends Form = Form> extends ConsistencyOptions {
@@ -76,7 +84,7 @@ export interface DiffResponse<V = string> {
 }
 
 /** Options for `db.rollback()`. Without `revision` and `time`, a single key returns to its last different value. */
-export interface RollbackOptions<F extends Form = Form> extends DiffOptions<F>, MessageOptions {
+export interface RollbackOptions<F extends Form = Form> extends DiffOptions<F>, MessageOptions, SchemaOptions {
   /** Must be true if the prefix is empty, which rolls back every key. A dry run does not need it. */
   readonly all?: boolean;
   /** If true, the call only reports what it would change. The default is false. */

@@ -1,5 +1,12 @@
 import { isWellFormed, type RegionId } from '@skerry/base';
-import { checkOperation, ProtocolError, queueOf, type ControlOperation, type Operation } from '@skerry/protocol';
+import {
+  checkOperation,
+  ProtocolError,
+  queueOf,
+  skippingSchemas,
+  type ControlOperation,
+  type Operation,
+} from '@skerry/protocol';
 import { expect } from '../answers.ts';
 import { checkKinds } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
@@ -8,7 +15,15 @@ import type { CallRequest, CallResult } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
 import { SeenVersions } from '../session/seen.ts';
 import { isQuorumless, traitsOf } from '../dispatch/traits.ts';
-import type { CallOptions, CatchUpOptions, MessageOptions, ReadOptions, RegionCount, UpdateOptions } from '../types.ts';
+import type {
+  CallOptions,
+  CatchUpOptions,
+  MessageOptions,
+  ReadOptions,
+  RegionCount,
+  SchemaOptions,
+  UpdateOptions,
+} from '../types.ts';
 import { requireFresh } from './staleness.ts';
 import { regionCountOf } from './region-count.ts';
 import type { KeyResult } from '../values.ts';
@@ -166,12 +181,13 @@ export class KeyCalls {
 
   #requestOf(
     given: Operation | ControlOperation,
-    options: CallOptions & CatchUpOptions & MessageOptions,
+    options: CallOptions & CatchUpOptions & MessageOptions & SchemaOptions,
     region: RegionId | null,
   ): CallRequest {
     checkKinds(options);
     const { blocking = true, timeoutMs = timeoutMsDefault, catchUpMs, signal, failover, message } = options;
-    const operation = message == null ? given : withMessage(given, message);
+    const noted = message == null ? given : withMessage(given, message);
+    const operation = options.skipSchema === true ? skippingSchemas(noted) : noted;
     const traits = traitsOf(operation, this.#regions.welcome?.partitionCount ?? 1);
     const { partition, others, write, resolvable, repeatable, patient, shows, byLeader, bytes } = traits;
     return {

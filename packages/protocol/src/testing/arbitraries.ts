@@ -106,17 +106,19 @@ const sessionSettings = {
   lockDelayMs: uint,
   description: text,
 };
+const skipSchema = fc.constant(true as const);
+const violation = fc.record({ schema: text, path: text, line: nullable(positive), rule: text, message: text });
 const historyQuery = { key: text, prefix: fc.boolean(), limit: positive, consistent: fc.boolean() };
 
 export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   record({ kind: kind('get'), key: text, consistent: fc.boolean() }, { r: positive }),
   record(
     { kind: kind('set'), key: text, value: bytes, consistent: fc.boolean() },
-    { w: positive, lease, message: text },
+    { w: positive, lease, message: text, skipSchema },
   ),
   record(
     { kind: kind('swap'), key: text, newValue: nullable(bytes), oldValue: nullable(bytes) },
-    { lease, message: text },
+    { lease, message: text, skipSchema },
   ),
   record({ kind: kind('delete'), key: text, consistent: fc.boolean() }, { w: positive, message: text }),
   fc.record({
@@ -129,7 +131,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   }),
   record(
     { kind: kind('txn'), compares: few(compare), then: few(txnOperation), otherwise: few(txnOperation) },
-    { message: text },
+    { message: text, skipSchema },
   ),
   fc.record({ kind: kind('watch'), key: text, prefix: fc.boolean(), cursor: nullable(text) }),
   fc.record({ kind: kind('receipt'), receipt: text, wait: fc.boolean() }),
@@ -160,12 +162,16 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
     remove: few(node),
   }),
   record({ kind: kind('read'), key: text, type: valueType, consistent: fc.boolean() }, { r: positive }),
-  record({ kind: kind('update'), key: text, change: valueChange, consistent: fc.boolean() }, { w: positive }),
+  record(
+    { kind: kind('update'), key: text, change: valueChange, consistent: fc.boolean() },
+    { w: positive, skipSchema },
+  ),
   fc.record({ kind: kind('regions') }),
   fc.record({ kind: kind('addRegion'), region, urls: few(text) }),
   fc.record({ kind: kind('evictRegion'), region }),
   fc.record({ kind: kind('splitPartitions'), count: positive }),
   fc.record({ kind: kind('voters') }),
+  fc.record({ kind: kind('validate'), entries: few(fc.record({ key: text, value: nullable(bytes) })) }),
   fc.record({ kind: kind('lockRegions') }),
   fc.record({ kind: kind('setLockRegion'), prefix: text, region: nullable(region) }),
   fc.record({ kind: kind('forceVoters'), region, voting: fc.boolean() }),
@@ -359,6 +365,10 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
   fc.record({ kind: kind('range'), entries: few(pastValue), next: nullable(text), timeout: fc.boolean() }),
   intervalAnswer,
   programAnswer,
+  fc.record({
+    kind: kind('validation'),
+    results: few(fc.record({ schemas: few(text), secret: fc.boolean(), violations: few(violation) })),
+  }),
   fc.record({ kind: kind('historyStatus'), partitions: few(historyStatus) }),
   fc.record({
     kind: kind('lockRegions'),

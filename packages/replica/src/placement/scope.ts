@@ -90,6 +90,7 @@ export function scopeOf(
     case 'setHistory':
     case 'finalizeUpgrade':
     case 'lockRegions':
+    case 'validate':
     case 'setLockRegion':
       return [];
     default:

@@ -11,6 +11,8 @@ const actions: Readonly<Record<string, string>> = {
   'POST /v1/access/tokens': 'made a token',
   'PUT /v1/access/tokens/*': 'restored a token',
   'DELETE /v1/access/tokens/*': 'deleted a token',
+  'PUT /v1/schemas/*': 'set a schema',
+  'DELETE /v1/schemas/*': 'deleted a schema',
   'POST /admin/members': 'changeMembers',
   'POST /admin/transfer': 'transferLeadership',
   'POST /admin/regions': 'changeRegions',
@@ -21,7 +23,7 @@ const actions: Readonly<Record<string, string>> = {
   'POST /nodes/*': 'backup',
 };
 
-const keyless = /^\/(openapi|v1\/(access|receipts|tickets|regions|status))/;
+const keyless = /^\/(openapi|v1\/(access|schemas|receipts|tickets|regions|status))/;
 
 const detailLengthMax = 1_024;
 

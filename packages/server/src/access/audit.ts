@@ -40,6 +40,8 @@ export class Audit {
     }
     // A purge destroys evidence, so it is recorded for every key.
     if (operation.kind === 'purge') return this.tell(who, operation.kind, { keys: [operation.key], refused });
+    if ('skipSchema' in operation)
+      return this.#noteKeys(who, `${operation.kind} without schemas`, { keys: keysNamedBy(operation), refused });
     if (this.#prefixes.length === 0) return;
     // A revocation deletes the lease's keys without naming them. The lines that attached them name the lease.
     const lease = 'lease' in operation ? { lease: operation.lease } : {};
@@ -53,8 +55,13 @@ export class Audit {
     if (operation.kind === 'program') return this.#noteProgram(who, operation, refused);
     const isRange = 'prefix' in operation && operation.prefix !== false;
     const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
+    this.#noteKeys(who, operation.kind, { keys, ...lease, refused });
+  }
+
+  #noteKeys(who: string, what: string, details: { readonly keys: readonly string[] } & Record<string, unknown>): void {
+    const { keys } = details;
     for (let at = 0; at < keys.length; at += keysPerLine)
-      this.tell(who, operation.kind, { keys: keys.slice(at, at + keysPerLine), ...lease, refused });
+      this.tell(who, what, { ...details, keys: keys.slice(at, at + keysPerLine) });
   }
 
   /** Lists what any branch may write or read, because the branch that runs is not known yet. */
@@ -63,8 +70,7 @@ export class Audit {
     for (const action of ['write', 'read']) {
       const intervals = audited.filter((access) => access.action === action).map(({ interval }) => interval);
       const keys = [...new Set(intervals.filter(({ end }) => end === undefined).map(({ key }) => key))];
-      for (let at = 0; at < keys.length; at += keysPerLine)
-        this.tell(who, kind, { action, keys: keys.slice(at, at + keysPerLine), refused });
+      this.#noteKeys(who, kind, { action, keys, refused });
       for (const { key, end } of intervals)
         if (end !== undefined) this.tell(who, kind, { action, keys: [key], end, refused });
     }

@@ -1,6 +1,7 @@
 import { compareText } from '@skerry/base';
-import { filterList, programAccesses } from '@skerry/protocol';
+import { filterList, parseRecordKey, programAccesses } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
+import { namesRecord } from './delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { showOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
@@ -32,6 +33,20 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   const { operation } = request;
   if (usesReservedId(request))
     return { kind: 'refuse', why: 'the client ID is reserved for nodes; choose a random one' };
+  if ('skipSchema' in operation) {
+    const { skipSchema: _, ...plain } = operation;
+    if (rights.mayOperate) return decide({ ...request, operation: plain }, rights);
+    return { kind: 'refuse', why: 'skipping schemas requires a role that allows "operate"' };
+  }
+  if (!namesRecord(operation)) return decideByRules(request, rights);
+  const decision = decideByRules(request, rights.withRecords);
+  const show = decision.kind === 'pass' ? decision.show : null;
+  if (decision.kind !== 'pass' || show === null) return decision;
+  return { ...decision, show: (answer, current) => show(answer, current.withRecords) };
+}
+
+function decideByRules(request: ClientRequest, rights: Rights): Decision {
+  const { operation } = request;
   switch (operation.kind) {
     case 'get':
     case 'read':
@@ -71,14 +86,14 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
         return named(request, rights, [['watch', operation.key]]);
       // What is allowed may change while it is open, but where there are no rules.
       return pass(
-        narrowed(request, operation.key, rights.under('watch', operation.key)),
+        narrowed(request, operation.key, allowedUnder(rights, 'watch', operation.key)),
         rights === allRights && isOthers(operation.key) ? null : showWatch,
       );
     case 'conflicts':
-      return pass(narrowed(request, operation.prefix, rights.under('read', operation.prefix)), showReadable);
+      return pass(narrowed(request, operation.prefix, allowedUnder(rights, 'read', operation.prefix)), showReadable);
     case 'history':
       if (!operation.prefix) return named(request, rights, [['read', operation.key]]);
-      return pass(narrowed(request, operation.key, rights.under('read', operation.key)), showReadable);
+      return pass(narrowed(request, operation.key, allowedUnder(rights, 'read', operation.key)), showReadable);
     // Rules for a prefix cover all keys under it. A diff or rollback that silently left out some keys would mislead.
     case 'range':
       if (operation.select !== undefined) return decideInterval(request, operation, rights);
@@ -88,6 +103,12 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     case 'purge':
     case 'compact':
       return named(request, rights, [['write', operation.key]]);
+    case 'validate':
+      return named(
+        request,
+        rights,
+        operation.entries.map(({ key }) => ['read', key]),
+      );
     case 'lockRegions':
       return pass(request, showLockRegions);
     case 'receipt':
@@ -125,14 +146,17 @@ function decideInterval(request: ClientRequest, operation: IntervalOperation, ri
 }
 
 /**
- * Narrows a query of `prefix` to its `allowed` parts. The responses are filtered as well, because the rules can change meanwhile, a prefix
+ * Narrows a query of `prefix` to the parts `within` it. The responses are filtered as well, because the rules can change meanwhile, a prefix
  * can include system keys, and a node of 0.3 that serves a partition ignores the narrowing.
  */
-function narrowed(request: ClientRequest, prefix: string, allowed: readonly string[]): ClientRequest {
+function narrowed(request: ClientRequest, prefix: string, within: readonly string[]): ClientRequest {
   // A watch that is restarted was narrowed by the earlier rules.
   const { within: _, ...operation } = request.operation as Operation & Narrowed;
-  const within = isOwnKey(prefix) ? [] : allowed;
   return { ...request, operation: (within[0] === prefix ? operation : { ...operation, within }) as Operation };
+}
+
+function allowedUnder(rights: Rights, action: AccessAction, prefix: string): readonly string[] {
+  return rights.hides(prefix) ? [] : rights.under(action, prefix);
 }
 
 function pass(request: ClientRequest, show: Show | null = null): Decision {
@@ -140,6 +164,12 @@ function pass(request: ClientRequest, show: Show | null = null): Decision {
 }
 
 function refuse(action: AccessAction, key: string): Decision {
+  const prefix = parseRecordKey(key)?.prefix;
+  if (prefix !== undefined)
+    return {
+      kind: 'refuse',
+      why: `no access rule allows this caller to ${action} all keys under ${JSON.stringify(prefix)}`,
+    };
   const why = isOwnKey(key)
     ? 'system keys can be changed only with `skerry access`'
     : `no access rule allows this caller to ${action} ${JSON.stringify(key)}`;
@@ -174,6 +204,7 @@ export function keysNamedBy(operation: Operation): readonly string[] {
   if (operation.kind === 'program')
     return [...new Set(programAccesses(operation.steps).map(({ interval }) => interval.key))];
   if (operation.kind === 'leases') return [];
+  if (operation.kind === 'validate') return operation.entries.map(({ key }) => key);
   if ('key' in operation) return [operation.key];
   return 'prefix' in operation ? [operation.prefix] : [];
 }
@@ -223,7 +254,7 @@ const jump = `${ownPrefix}~`;
  */
 function decideList(request: ClientRequest, operation: ListOperation, rights: Rights): Decision {
   const { prefix, after } = operation;
-  const parts = isOwnKey(prefix) ? [] : rights.under('read', prefix);
+  const parts = allowedUnder(rights, 'read', prefix);
   const at = parts.findIndex((part) => !isDone(part, after));
   const part = parts[at];
   if (part === undefined) return { kind: 'answer', answer: { kind: 'list', entries: [], next: null, timeout: false } };
@@ -232,8 +263,12 @@ function decideList(request: ClientRequest, operation: ListOperation, rights: Ri
   // A jump to this part begins it, unless the system's own keys, which it lies behind, are in the part.
   const isWithin = after.startsWith(part) && (ownPrefix.startsWith(part) || !after.startsWith(jump));
   // A page that began among the system's keys would reveal whether one follows.
-  const asked = { ...operation, prefix: part, after: !isWithin ? '' : isOwnKey(after) ? jump : after };
-  return { kind: 'pass', request: { ...request, operation: asked }, show: (answer) => showList(answer, following) };
+  const asked = { ...operation, prefix: part, after: !isWithin ? '' : rights.hides(after) ? jump : after };
+  return {
+    kind: 'pass',
+    request: { ...request, operation: asked },
+    show: (answer) => showList(answer, following, rights),
+  };
 }
 
 /** Whether all keys under `part` lie before `after`. */
@@ -242,9 +277,9 @@ function isDone(part: string, after: string): boolean {
   return !place.startsWith(part) && compareText(part, place) < 0;
 }
 
-function showList(answer: NodeAnswer, following: string | null): NodeAnswer {
+function showList(answer: NodeAnswer, following: string | null, rights: Rights): NodeAnswer {
   if (answer.kind !== 'list' || answer.timeout) return answer;
-  const entries = filterList(answer.entries, ({ key }) => !isOwnKey(key));
-  const next = answer.next === null ? following && jump + following : isOwnKey(answer.next) ? jump : answer.next;
+  const entries = filterList(answer.entries, ({ key }) => !rights.hides(key));
+  const next = answer.next === null ? following && jump + following : rights.hides(answer.next) ? jump : answer.next;
   return { ...answer, entries, next };
 }

@@ -1,35 +1,42 @@
-import type { NodeAnswer, RequestHandle } from '@skerry/replica';
+import { equalBytes } from '@skerry/base';
+import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
 import type { KeptRules } from './kept-rules.ts';
-import { accessPrefix } from './records.ts';
-import type { AccessTable } from './table.ts';
+import { accessPrefix, type RuleChange } from './records.ts';
 
-/** What failed is tried again after this. */
-const againMs = 200;
+const retryDelayMs = 200;
 
 /**
- * Keeps the table as the store has it, by a watch of this node's own. It shows what this node has applied, so rules hold without a
- * quorum, too, as far as they are known here.
+ * Follows the records of access rules and schemas through a watch of the node itself. The watch shows what this node has applied, so the
+ * rules also hold without a quorum. Until its first state arrives, the records that the node kept on its disk apply.
  */
-export class AccessFeed implements RequestOwner {
+export class RulesFeed implements RequestOwner {
+  /** True if the node has known the rules before this start. */
+  readonly hasKeptRules: boolean;
   readonly #requests: OpenRequests;
-  readonly #table: AccessTable;
+  readonly #apply: (changes: readonly RuleChange[]) => void;
   readonly #kept: KeptRules;
-  readonly #records = new Map<string, Uint8Array>();
+  readonly #records: Map<string, Uint8Array>;
+  /** The keys that changed since the records were last saved. */
+  readonly #unsaved = new Set<string>();
   #isLoaded = false;
   #handle: RequestHandle | null = null;
-  /** Of the state that is being told. */
+  /** The keys of the state that is being received. */
   #keys = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
   #onLoaded: (() => void)[] = [];
 
-  constructor(requests: OpenRequests, table: AccessTable, kept: KeptRules) {
+  constructor(requests: OpenRequests, kept: KeptRules, apply: (changes: readonly RuleChange[]) => void) {
     this.#requests = requests;
-    this.#table = table;
+    this.#apply = apply;
     this.#kept = kept;
+    const last = kept.read();
+    this.hasKeptRules = last !== null;
+    this.#records = new Map(last);
+    apply(Array.from(this.#records, ([key, value]) => ({ key, value })));
   }
 
-  /** Reads all of it anew; resolves when it is in force. Later changes follow by themselves. */
+  /** Reads all records again, and resolves when they are in force. Later changes follow automatically. */
   load(): Promise<void> {
     const loaded = new Promise<void>((resolve) => this.#onLoaded.push(resolve));
     this.#begin();
@@ -45,26 +52,42 @@ export class AccessFeed implements RequestOwner {
   onAnswer(_tag: number, answer: NodeAnswer): void {
     if (answer.kind !== 'watch') {
       this.#handle = null;
-      this.#timer = setTimeout(() => this.#begin(), againMs);
+      this.#timer = setTimeout(() => this.#begin(), retryDelayMs);
       return;
     }
-    this.#table.apply(answer.events);
-    for (const { key, value } of answer.events) {
-      if (value === null) this.#records.delete(key);
-      else this.#records.set(key, value);
-    }
-    const isPage = answer.reset === 'more' || answer.more === true;
-    if (answer.reset !== undefined) for (const { key } of answer.events) this.#keys.add(key);
+    this.#apply(this.#record([...answer.events, ...this.#missingFrom(answer)]));
     if (answer.reset === 'last') {
-      this.#table.keepOnly(this.#keys);
-      for (const key of this.#records.keys()) if (!this.#keys.has(key)) this.#records.delete(key);
-      this.#keys = new Set();
       this.#isLoaded = true;
       for (const resolve of this.#onLoaded.splice(0)) resolve();
     }
     this.#requests.rulesChanged();
-    if (this.#isLoaded && (answer.events.length > 0 || answer.reset === 'last')) this.#kept.save(this.#records);
+    if (this.#isLoaded && (this.#unsaved.size > 0 || answer.reset === 'last')) {
+      this.#kept.save(this.#records, this.#unsaved);
+      this.#unsaved.clear();
+    }
+    const isPage = answer.reset === 'more' || answer.more === true;
     if (isPage && this.#handle !== null) this.#requests.watchReady(this.#handle);
+  }
+
+  /** The deletions that the end of a state implies. */
+  #missingFrom({ events, reset }: WatchPage): RuleChange[] {
+    if (reset !== undefined) for (const { key } of events) this.#keys.add(key);
+    if (reset !== 'last') return [];
+    const missing = [...this.#records.keys()].filter((key) => !this.#keys.has(key));
+    this.#keys = new Set();
+    return missing.map((key) => ({ key, value: null }));
+  }
+
+  /** Returns the changes that make a difference. */
+  #record(changes: readonly RuleChange[]): RuleChange[] {
+    return changes.filter(({ key, value }) => {
+      const known = this.#records.get(key);
+      if (value === null ? known === undefined : known !== undefined && equalBytes(known, value)) return false;
+      if (value === null) this.#records.delete(key);
+      else this.#records.set(key, value);
+      this.#unsaved.add(key);
+      return true;
+    });
   }
 
   #begin(): void {

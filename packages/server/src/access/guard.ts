@@ -1,6 +1,7 @@
 import { withGrantRecord, type Answer, type ClientRequest } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, type Decision, type Show } from './decide.ts';
+import { namesRecord, nestingCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { bytesIn, overLimitOf } from './rate-limit.ts';
 import { noRights } from './rights.ts';
@@ -13,6 +14,8 @@ export interface RequestAccess {
   readonly isKnown: boolean;
   /** Access control is on. Default: false. */
   readonly isOn?: boolean;
+  /** The cluster writes the formats of this release. Default: true. */
+  readonly isFinalized?: () => boolean;
   /** Milliseconds from any origin. */
   readonly nowMs: () => number;
 }
@@ -20,14 +23,28 @@ export interface RequestAccess {
 /** What becomes of a request: it is put to the replica, or answered at once. */
 export type Judgement = { readonly request: ClientRequest; readonly show: Show | null } | { readonly answer: Answer };
 
-/** The replica must answer `queries` before the request can be judged. */
+/** The replica must answer `queries` before the request can be judged. `conclude` receives the responses in their order. */
 export interface Inquiry {
   readonly queries: readonly ClientRequest[];
   readonly conclude: (answers: readonly Answer[]) => Judgement;
 }
 
-/** Every request of whoever is not the node itself comes through here. */
-export function judge(request: ClientRequest, caller: Caller, access: RequestAccess): Judgement | Inquiry {
+export interface Sender {
+  readonly caller: Caller;
+  /** The request came through the native protocol. */
+  readonly isNative: boolean;
+}
+
+export function needsFinalization(what: string): string {
+  return `${what} need a finalized cluster; upgrade every node, then run skerry upgrade finalize`;
+}
+
+/** Decides every request that is not the node's own. */
+export function judge(
+  request: ClientRequest,
+  { caller, isNative }: Sender,
+  access: RequestAccess,
+): Judgement | Inquiry {
   const { audit, isKnown, nowMs } = access;
   if (!isKnown) return { answer: { kind: 'error', code: 'NO_LEADER', detail: 'the node is not ready yet' } };
   const rights = caller.rights();
@@ -46,9 +63,32 @@ export function judge(request: ClientRequest, caller: Caller, access: RequestAcc
   const author = request.id === undefined ? null : (caller.author ?? null);
   const signed = author === null ? withViewer(request, caller.author ?? null, rights) : { ...request, author };
   const decision = decide(isRecorded ? withGrantRecord(signed) : signed, rights);
-  const queries = decision.kind === 'pass' ? leaseQueries(request, rights) : null;
-  if (decision.kind === 'pass' && queries !== null) return inquire(decision, queries, { request, caller, audit });
-  return announce(decision, { request, caller, audit });
+  const asked = { request, caller, audit };
+  const isOfRecords = namesRecord(request.operation);
+  if (isOfRecords && !isNative)
+    return announce({ kind: 'refuse', why: 'this API has no access to system keys' }, asked);
+  if (decision.kind !== 'pass') return announce(decision, asked);
+  if (isOfRecords && access.isFinalized?.() === false)
+    return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization('plan and apply') } };
+  const queries = leaseQueries(request, rights);
+  const judged = queries === null ? announce(decision, asked) : inquire(decision, queries, asked);
+  return isOfRecords ? after(nestingCheck(request), judged) : judged;
+}
+
+function after(check: RecordCheck | null, judged: Judgement | Inquiry): Judgement | Inquiry {
+  if (check === null) return judged;
+  const { queries, conclude } = asInquiry(judged);
+  return {
+    queries: [...queries, ...check.queries],
+    conclude: (answers) => {
+      const answer = check.refusal(answers.slice(queries.length));
+      return answer === null ? conclude(answers.slice(0, queries.length)) : { answer };
+    },
+  };
+}
+
+export function asInquiry(judged: Judgement | Inquiry): Inquiry {
+  return 'queries' in judged ? judged : { queries: [], conclude: () => judged };
 }
 
 function inquire(

@@ -11,7 +11,7 @@ function deleting(...keys: string[]): ClientRequest {
 }
 
 test('a held write delays only the consistent writes of its keys', () => {
-  const held = new HeldWrites();
+  const held = new HeldWrites({ needsQuorum: true });
   held.hold(1, deleting('a'));
   const quorumless = { operation: { kind: 'delete', key: 'a', consistent: false }, id, timeoutMs: null } as const;
   const read = { operation: { kind: 'get', key: 'a', consistent: true }, timeoutMs: null } as const;
@@ -20,7 +20,7 @@ test('a held write delays only the consistent writes of its keys', () => {
 });
 
 test('writes of a key are sent in order, also when the one before them is cancelled', () => {
-  const held = new HeldWrites();
+  const held = new HeldWrites({ needsQuorum: true });
   const sent: number[] = [];
   [deleting('a'), deleting('a', 'b'), deleting('b'), deleting('c')].forEach((request, at) => held.hold(at, request));
   for (const handle of [3, 2, 1]) held.release(handle, () => sent.push(handle));

@@ -4,25 +4,35 @@ import { keysNamedBy } from './decide.ts';
 interface HeldWrite {
   readonly handle: RequestHandle;
   readonly keys: readonly string[];
-  /** Null until the write's leases are checked. */
+  /** Null until the write's check has ended. */
   send: (() => void) | null;
 }
 
 /**
- * The writes of one connection that wait for a check of their leases. Later writes of the same keys wait behind them, because a client
+ * The writes of one connection that wait for a check. Later writes of the same keys wait behind them, because a client
  * may send several writes of one key without waiting, and relies on their order.
  */
 export class HeldWrites {
   readonly #writes = new Map<RequestHandle, HeldWrite>();
   readonly #byKey = new Map<string, Set<HeldWrite>>();
+  readonly #holdsQuorumless: boolean;
+
+  /** A quorum-less write must not wait behind a check that needs a quorum. */
+  constructor({ needsQuorum }: { readonly needsQuorum: boolean }) {
+    this.#holdsQuorumless = !needsQuorum;
+  }
 
   /** True if an earlier write of one of the request's keys is held. */
   blocks(request: ClientRequest): boolean {
-    return this.#writes.size > 0 && orderedKeys(request).some((key) => this.#byKey.has(key));
+    return this.#writes.size > 0 && this.#orderedKeys(request).some((key) => this.#byKey.has(key));
+  }
+
+  has(handle: RequestHandle): boolean {
+    return this.#writes.has(handle);
   }
 
   hold(handle: RequestHandle, request: ClientRequest): void {
-    const write = { handle, keys: orderedKeys(request), send: null };
+    const write = { handle, keys: this.#orderedKeys(request), send: null };
     this.#writes.set(handle, write);
     for (const key of write.keys) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set()).add(write));
   }
@@ -33,6 +43,11 @@ export class HeldWrites {
     if (write === undefined) return;
     write.send = send;
     this.#sendFree([write]);
+  }
+
+  /** The write stays held, but neither waits for other writes nor delays them. */
+  leaveOrder(handle: RequestHandle): void {
+    if (this.drop(handle)) this.#writes.set(handle, { handle, keys: [], send: null });
   }
 
   /** Returns false if the write is not held. */
@@ -66,9 +81,9 @@ export class HeldWrites {
     const [first] = this.#byKey.get(key) ?? [];
     return first;
   }
-}
 
-/** Quorum-less writes are not ordered behind consistent ones, and must not wait for a quorum. */
-function orderedKeys({ operation, id }: ClientRequest): readonly string[] {
-  return id === undefined || ('consistent' in operation && !operation.consistent) ? [] : keysNamedBy(operation);
+  #orderedKeys({ operation, id }: ClientRequest): readonly string[] {
+    const isQuorumless = 'consistent' in operation && !operation.consistent;
+    return id === undefined || (isQuorumless && !this.#holdsQuorumless) ? [] : keysNamedBy(operation);
+  }
 }

@@ -1,38 +1,50 @@
-import type { Storage } from '@skerry/replica';
+import type { Storage, StorageWrite } from '@skerry/replica';
+import { isSchemaKey, schemaPrefix } from './records.ts';
 
-const key = 'server/access';
+const accessKey = 'server/access';
+/** Schemas can be large, so each has a storage key of its own. */
+const schemaKeys = { from: 'server/schema/', to: 'server/schema0' };
 
 /** By key, as the store has them. */
 export type RuleRecords = ReadonlyMap<string, Uint8Array>;
 
 /**
- * The rules that this node knew last, on its own disk. The store may have them on other nodes alone, and those may be away when this one
- * starts. Older builds do not look at them.
+ * The access rules and schemas that this node knew last, on its own disk. Their partitions may be hosted only on other nodes, which can be
+ * unreachable when this one starts.
  */
 export class KeptRules {
-  readonly #storage: Pick<Storage, 'get' | 'submit'>;
+  readonly #storage: Pick<Storage, 'get' | 'scan' | 'submit'>;
+  /** The stored access rules. */
   #text: string | null;
 
-  constructor(storage: Pick<Storage, 'get' | 'submit'>) {
+  constructor(storage: Pick<Storage, 'get' | 'scan' | 'submit'>) {
     this.#storage = storage;
-    const bytes = storage.get(key);
+    const bytes = storage.get(accessKey);
     this.#text = bytes === undefined ? null : new TextDecoder().decode(bytes);
   }
 
-  /** null: none were ever known here. */
+  /** Null if this node has never known the rules. */
   read(): RuleRecords | null {
     if (this.#text === null) return null;
-    const records = JSON.parse(this.#text) as Readonly<Record<string, string>>;
-    return new Map(Object.entries(records).map(([name, value]) => [name, Buffer.from(value, 'base64')]));
+    const access = Object.entries(JSON.parse(this.#text) as Readonly<Record<string, string>>);
+    const records = new Map<string, Uint8Array>(access.map(([key, value]) => [key, Buffer.from(value, 'base64')]));
+    for (const { key, value } of this.#storage.scan(schemaKeys))
+      records.set(schemaPrefix + key.slice(schemaKeys.from.length), new Uint8Array(value));
+    return records;
   }
 
-  save(records: RuleRecords): void {
+  save(records: RuleRecords, changedKeys: ReadonlySet<string>): void {
+    const writes: StorageWrite[] = [...changedKeys].filter(isSchemaKey).map((key) => ({
+      key: schemaKeys.from + key.slice(schemaPrefix.length),
+      value: records.get(key) ?? null,
+    }));
+    const access = [...records].filter(([key]) => !isSchemaKey(key));
     const text = JSON.stringify(
-      Object.fromEntries(Array.from(records, ([name, value]) => [name, Buffer.from(value).toString('base64')])),
+      Object.fromEntries(access.map(([key, value]) => [key, Buffer.from(value).toString('base64')])),
     );
-    if (text === this.#text) return;
+    if (text !== this.#text) writes.push({ key: accessKey, value: new TextEncoder().encode(text) });
     this.#text = text;
-    // Nobody waits: it is for the next start, and a disk that fails says so elsewhere.
-    this.#storage.submit([{ key, value: new TextEncoder().encode(text) }]).catch(() => {});
+    // Only the next start needs the records, and the node learns of a failing disk from its other writes.
+    if (writes.length > 0) this.#storage.submit(writes).catch(() => {});
   }
 }

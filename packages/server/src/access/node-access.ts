@@ -3,11 +3,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { ServerConfig } from '../config.ts';
 import type { OpenRequests } from '../requests.ts';
+import { SchemaTable } from '../schemas/schema-table.ts';
 import { Audit } from './audit.ts';
 import { tokenOf } from './callers.ts';
-import { AccessFeed } from './feed.ts';
+import { RulesFeed } from './feed.ts';
 import type { KeptRules } from './kept-rules.ts';
-import type { RoleRecord, TokenRecord } from './records.ts';
+import { isSchemaKey, type RoleRecord, type RuleChange, type TokenRecord } from './records.ts';
 import type { RequestAccess } from './guard.ts';
 import { AccessTable, type Caller } from './table.ts';
 import { settingWarnings } from './warnings.ts';
@@ -17,17 +18,20 @@ type AccessSettings = Pick<ServerConfig, 'bootstrapToken' | 'secure' | 'auditPre
 /** Rules that are on this node's disk are there long before. */
 const keptAfterMs = 2_000;
 
-/** Access rules as one node has them: from its settings, and from the store. */
+/** The access rules and schemas that one node enforces, from its settings and from the store. */
 export class NodeAccess implements RequestAccess {
   readonly table: AccessTable;
+  readonly schemas: SchemaTable = new SchemaTable();
   readonly audit: Audit;
+  readonly isFinalized: () => boolean;
   #log: Logger;
-  #feed: AccessFeed | null = null;
+  #feed: RulesFeed | null = null;
   #isKnown = false;
 
   readonly nowMs = (): number => Date.now();
 
-  constructor(config: AccessSettings, log: Logger) {
+  constructor(config: AccessSettings, log: Logger, isFinalized: () => boolean) {
+    this.isFinalized = isFinalized;
     this.table = new AccessTable({ ...ofSettings(config), always: config.secure, nowMs: this.nowMs });
     this.audit = new Audit(log, config.auditPrefixes);
     this.#log = log;
@@ -51,14 +55,17 @@ export class NodeAccess implements RequestAccess {
    * them, those hold that this node knew last.
    */
   async load(requests: OpenRequests, kept: KeptRules): Promise<void> {
-    const last = kept.read();
-    if (last !== null) this.table.apply(Array.from(last, ([key, value]) => ({ key, value })));
-    this.#feed ??= new AccessFeed(requests, this.table, kept);
+    this.#feed ??= new RulesFeed(requests, kept, (changes) => this.#apply(changes));
     const waiting = new AbortController();
-    const patience = last === null ? [] : [pause(keptAfterMs, null, { signal: waiting.signal, ref: false })];
+    const patience = this.#feed.hasKeptRules ? [pause(keptAfterMs, null, { signal: waiting.signal, ref: false })] : [];
     await Promise.race([this.#feed.load(), ...patience]);
     waiting.abort();
     this.#isKnown = true;
+  }
+
+  #apply(changes: readonly RuleChange[]): void {
+    this.schemas.apply(changes.filter(({ key }) => isSchemaKey(key)));
+    this.table.apply(changes.filter(({ key }) => !isSchemaKey(key)));
   }
 
   /** Whether the rules were read. */

@@ -69,7 +69,11 @@ describe('tokens of a role with a limit', () => {
     table.apply([{ key, value: utf8Encode(JSON.stringify(record)) }]);
   const get: ClientRequest['operation'] = { kind: 'get', key: 'k', consistent: true };
   const ask = (caller: Caller, operation: ClientRequest['operation'] = get): string => {
-    const judged = judge({ operation, timeoutMs: null }, caller, { audit: null, isKnown: true, nowMs: () => nowMs });
+    const judged = judge(
+      { operation, timeoutMs: null },
+      { caller, isNative: true },
+      { audit: null, isKnown: true, nowMs: () => nowMs },
+    );
     return 'answer' in judged && judged.answer.kind === 'error' ? judged.answer.code : 'passed';
   };
   const setRole = (limit?: object): void =>

@@ -10,8 +10,16 @@ import { accessActions, ownPrefix, type AccessRule } from './rights.ts';
  */
 
 export const accessPrefix: string = `${ownPrefix}access/`;
+/** Schemas are stored among the access rules, so that one watch keeps all rules of the admit stage current. */
+export const schemaPrefix: string = `${accessPrefix}schema/`;
 /** It is there: the rules are in force everywhere, also while there is no token. */
 export const onKey: string = `${accessPrefix}on`;
+
+/** A change of a record under `accessPrefix`. A null value deletes it. */
+export interface RuleChange {
+  readonly key: string;
+  readonly value: Uint8Array | null;
+}
 
 export interface RoleRecord {
   readonly rules: readonly AccessRule[];
@@ -68,6 +76,10 @@ const tokenSchema: z.ZodType<TokenRecord> = z.object({
   madeMs: z.number(),
 });
 
+export function isSchemaKey(key: string): boolean {
+  return key.startsWith(schemaPrefix);
+}
+
 export function roleKey(role: string): string {
   return `${accessPrefix}role/${role}`;
 }
@@ -91,7 +103,8 @@ export function readRecord(key: string, value: Uint8Array | null): AccessRecord 
     : { kind: 'token', name, record: tokenSchema.safeParse(json).data ?? null };
 }
 
-function parseJson(value: Uint8Array): unknown {
+/** Null if the value is not JSON. */
+export function parseJson(value: Uint8Array): unknown {
   try {
     return JSON.parse(utf8Decode(value) ?? '');
   } catch {

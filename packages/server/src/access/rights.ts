@@ -1,5 +1,12 @@
 import { compareText } from '@skerry/base';
-import { isEmptyInterval, prefixEnd, type KeyInterval } from '@skerry/protocol';
+import {
+  deliveryPrefix,
+  isEmptyInterval,
+  prefixEnd,
+  recordKinds,
+  recordsUnder,
+  type KeyInterval,
+} from '@skerry/protocol';
 
 /** What a rule can allow. `operate` is administration: members, regions, leadership, access rules. It has no prefix but ''. */
 export const accessActions = ['read', 'write', 'watch', 'operate'] as const;
@@ -11,7 +18,7 @@ export interface AccessRule {
   readonly allow: readonly AccessAction[];
 }
 
-/** Keys of the system itself. No call of a client reads or writes them, whatever it may do otherwise. */
+/** The system keys. Clients can use only the delivery records among them. */
 export const ownPrefix = '\u0000skerry/';
 
 export function isOwnKey(key: string): boolean {
@@ -21,11 +28,13 @@ export function isOwnKey(key: string): boolean {
 /** What all rules of a caller allow together. A rule allows and never forbids. */
 export class Rights {
   readonly #prefixes: Readonly<Record<AccessAction, readonly string[]>>;
-
   readonly rules: readonly AccessRule[];
+  readonly #includesRecords: boolean;
+  #withRecords: Rights | null = null;
 
-  constructor(rules: readonly AccessRule[]) {
+  constructor(rules: readonly AccessRule[], { includesRecords = false } = {}) {
     this.rules = rules;
+    this.#includesRecords = includesRecords;
     const of = (action: AccessAction): readonly string[] =>
       withoutNested(rules.filter(({ allow }) => allow.includes(action)).map(({ prefix }) => prefix));
     this.#prefixes = { read: of('read'), write: of('write'), watch: of('watch'), operate: of('operate') };
@@ -35,8 +44,23 @@ export class Rights {
     return this.#prefixes.operate.length > 0;
   }
 
+  /** The rights of a call that names a delivery record. A rule for a prefix also covers the records about all of that prefix. */
+  get withRecords(): Rights {
+    if (this.#includesRecords) return this;
+    // A rule for a prefix of the system keys would cover the records of every prefix.
+    const rules = this.rules.filter(({ prefix }) => !prefix.startsWith('\0'));
+    const ofRecords = (rule: AccessRule): AccessRule[] =>
+      recordKinds.map((kind) => ({ ...rule, prefix: recordsUnder(kind, rule.prefix) }));
+    return (this.#withRecords ??= new Rights([...rules, ...rules.flatMap(ofRecords)], { includesRecords: true }));
+  }
+
+  /** True of the keys that no rule can allow. */
+  hides(key: string): boolean {
+    return isOwnKey(key) && !(this.#includesRecords && key.startsWith(deliveryPrefix));
+  }
+
   may(action: AccessAction, key: string): boolean {
-    return !isOwnKey(key) && isCovered(key, this.#prefixes[action]);
+    return !this.hides(key) && isCovered(key, this.#prefixes[action]);
   }
 
   /** True if the rules allow the action on every key of the interval. No interval includes the system's own keys. */
@@ -81,7 +105,8 @@ function isCovered(key: string, prefixes: readonly string[]): boolean {
   return low > 0 && key.startsWith(prefixes[low - 1] as string);
 }
 
-function withoutNested(prefixes: readonly string[]): readonly string[] {
+/** Sorts the prefixes, and removes those that another one contains. */
+export function withoutNested(prefixes: readonly string[]): readonly string[] {
   const kept: string[] = [];
   // Whatever lies in a prefix comes after it.
   for (const prefix of prefixes.toSorted(compareText)) {

@@ -73,14 +73,6 @@ describe('with rules', () => {
     expect(caller.problem()).toContain('unknown access token');
   });
 
-  test('what is not in a state that is told anew is gone', () => {
-    table.keepOnly(new Set([onKey, roleKey('app')]));
-    expect([...table.tokens.keys(), ...table.roles.keys()]).toEqual(['app']);
-    expect(table.isOn).toBe(true);
-    table.keepOnly(new Set());
-    expect(table.isOn).toBe(false);
-  });
-
   test('a record that cannot be read allows nothing', () => {
     table.apply([{ key: roleKey('app'), value: utf8Encode('{"rules":[{"prefix":"","allow":["all"]}]}') }]);
     expect(table.callerOf(token.text).rights()?.may('read', 'app/x')).toBe(false);

@@ -1,6 +1,5 @@
 import { tokenReadings } from '@skerry/base';
 import type { OverLimit } from '@skerry/protocol';
-import type { WatchEvent } from '@skerry/replica';
 import { largestLimit, Meter, type RateLimit } from './rate-limit.ts';
 import {
   accessPrefix,
@@ -9,9 +8,8 @@ import {
   onKey,
   parseToken,
   readRecord,
-  roleKey,
-  tokenKey,
   type RoleRecord,
+  type RuleChange,
   type TokenRecord,
 } from './records.ts';
 import { allRights, noRights, Rights } from './rights.ts';
@@ -105,8 +103,8 @@ export class AccessTable {
     return this.#tokens;
   }
 
-  /** Takes changes of what is stored, and of the current state what there is. */
-  apply(events: readonly Pick<WatchEvent, 'key' | 'value'>[]): void {
+  /** Takes changes of the stored records. */
+  apply(events: readonly RuleChange[]): void {
     for (const { key, value } of events) {
       if (key === onKey) this.#isStoredOn = value !== null;
       const found = key.startsWith(accessPrefix) ? readRecord(key, value) : null;
@@ -118,12 +116,6 @@ export class AccessTable {
     }
     if (events.length > 0) this.#rights.clear();
     this.#version++;
-  }
-
-  /** The current state was told as a whole: what is not among its keys is gone. */
-  keepOnly(keys: ReadonlySet<string>): void {
-    const held = [onKey, ...[...this.#roles.keys()].map(roleKey), ...[...this.#tokens.keys()].map(tokenKey)];
-    this.apply(held.filter((key) => !keys.has(key)).map((key) => ({ key, value: null })));
   }
 
   /** Who comes with this token, let in or not; null: with none. */

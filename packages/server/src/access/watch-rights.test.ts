@@ -1,7 +1,7 @@
 import type { ClientRequest, NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import { describe, expect, it } from 'vitest';
 import { OpenRequests } from '../requests.ts';
-import { AccessFeed } from './feed.ts';
+import { RulesFeed } from './feed.ts';
 import { KeptRules } from './kept-rules.ts';
 import { accessPrefix, roleKey } from './records.ts';
 import { Rights } from './rights.ts';
@@ -17,8 +17,8 @@ function watching(key: string, prefix: boolean) {
   });
   const readied: RequestHandle[] = [];
   const table = new AccessTable({ bootstrapToken: null, always: true, nowMs: () => 0 });
-  const kept = new KeptRules({ get: () => undefined, submit: () => Promise.resolve() });
-  void new AccessFeed(requests, table, kept).load();
+  const kept = new KeptRules({ get: () => undefined, scan: () => [], submit: () => Promise.resolve() });
+  void new RulesFeed(requests, kept, (changes) => table.apply(changes)).load();
   const [feed] = [...open].find(([, operation]) => 'key' in operation && operation.key === accessPrefix)!;
   open.clear();
   const allow = (...prefixes: string[]): void => {

@@ -1,5 +1,6 @@
 import { hashText } from '@skerry/base';
 import type { ClientRequest, RequestHandle, WatchPage } from '@skerry/replica';
+import { rightsFor } from './delivery-records.ts';
 import { noRights, type Rights } from './rights.ts';
 import type { Caller } from './table.ts';
 
@@ -107,7 +108,9 @@ export class WatchRights {
 }
 
 /** A cursor suffix that identifies the watched keys that the caller may see. It is empty if the caller may see all of them. */
-function tagOf({ key, prefix }: WatchOperation, rights: Rights): string {
+function tagOf(operation: WatchOperation, given: Rights): string {
+  const { key, prefix } = operation;
+  const rights = rightsFor(operation, given);
   const visible = prefix ? rights.under('watch', key) : rights.may('watch', key) ? [key] : [];
   return visible[0] === key ? '' : `~${hashText(JSON.stringify(visible)).toString(36)}`;
 }

@@ -29,6 +29,8 @@ export function answerBytes(answer: Answer): number {
           bytes + key.length + contentBytes(loser) + contentBytes(winner) + 2 * overheadBytes,
         overheadBytes,
       );
+    case 'validation':
+      return answer.results.reduce((bytes, { violations }) => bytes + (1 + 4 * violations.length) * overheadBytes, 0);
     case 'regions':
       return answer.regions.reduce(
         (bytes, { nodes, partitions }) => bytes + (1 + 4 * nodes.length + partitions.length) * overheadBytes,

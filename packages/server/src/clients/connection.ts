@@ -11,6 +11,7 @@ import {
   type RefusedRequest,
   type RequestId,
   type RequestMessage,
+  schemasFeature,
   type SeenMessage,
   type ServerMessage,
   withoutAddedFields,
@@ -75,6 +76,7 @@ export class ClientConnection implements RequestOwner {
   #seenVersion = -1;
   #greeted = false;
   #knowsAddedFields = false;
+  #knowsSchemas = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** New requests are answered with STOPPING, and the goodbye follows the last answer. */
@@ -132,10 +134,16 @@ export class ClientConnection implements RequestOwner {
     }
     if (answer.kind === 'error') this.#host.countError(answer.code);
     this.#tellSeen();
-    if (!this.#knowsAddedFields) this.#outbox.push({ kind: 'answer', requestId, answer: withoutAddedFields(answer) });
-    else
-      this.#outbox.push(answer === rejection ? { kind: 'rejected', requestId } : { kind: 'answer', requestId, answer });
+    if (answer === rejection && this.#knowsAddedFields) this.#outbox.push({ kind: 'rejected', requestId });
+    else this.#outbox.push({ kind: 'answer', requestId, answer: this.#readable(answer) });
     this.#host.touched(this);
+  }
+
+  /** The response in a form that the client's version can decode. */
+  #readable(answer: NodeAnswer): NodeAnswer {
+    if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && !this.#knowsSchemas)
+      return { ...answer, code: 'BAD_REQUEST', detail: `${answer.code}: ${answer.detail}` };
+    return this.#knowsAddedFields ? answer : withoutAddedFields(answer);
   }
 
   /** A connection with few open requests is unlikely to get another response in this turn, so its events need not wait for one. */
@@ -270,7 +278,8 @@ export class ClientConnection implements RequestOwner {
         else this.#cancel(message.requestId);
         return;
       case 'features':
-        // This message replaces both cancellations. No field that a client can announce is defined yet.
+        // This message replaces both cancellations.
+        this.#knowsSchemas = message.features.includes(schemasFeature);
         this.#outbox.isEarlier = false;
         this.#announceFeatures();
         return;

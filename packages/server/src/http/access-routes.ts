@@ -1,4 +1,3 @@
-import { utf8Encode } from '@skerry/base';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { auditRoutes, auditUnauthenticated, markAudited } from '../access/audit-routes.ts';
 import { callerOf, requireOperate, senderOf, setCaller } from '../access/callers.ts';
@@ -15,12 +14,11 @@ import {
 } from '../access/records.ts';
 import { lockoutWarnings, prefixWarnings } from '../access/warnings.ts';
 import type { Asking } from './asking.ts';
-import { expectAnswer, requireInTime } from './bodies.ts';
 import { readJson } from './json.ts';
-import { pathRest } from './parameters.ts';
+import { nameIn } from './parameters.ts';
 import { HttpError } from './problem.ts';
+import { writeSystemRecord } from './system-records.ts';
 
-const timeoutMs = 10_000;
 const [rolesPath, tokensPath] = ['/v1/access/roles/', '/v1/access/tokens/'];
 
 /** Tokens and roles. Whoever changes them may operate; what is stored is then written by the node itself. */
@@ -49,14 +47,8 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
     access.warn(warnings);
     return warnings.length === 0 ? {} : { warnings };
   };
-  const write = async (reply: FastifyReply, key: string, record: object | null): Promise<void> => {
-    const operation =
-      record === null
-        ? ({ kind: 'delete', key, consistent: true } as const)
-        : ({ kind: 'set', key, value: utf8Encode(JSON.stringify(record)), consistent: true } as const);
-    const answer = await asking.write(reply, operation, { key, timeoutMs });
-    requireInTime(expectAnswer(answer, 'key'));
-  };
+  const write = (reply: FastifyReply, key: string, record: object | null): Promise<void> =>
+    writeSystemRecord(asking, reply, { key, record });
   /** From now on every node asks for tokens, also one that was started without any. */
   const turnOn = (reply: FastifyReply): Promise<void> => write(reply, onKey, {});
 
@@ -77,7 +69,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
 
   app.put(`${rolesPath}*`, async (request, reply) => {
     enter(request);
-    const name = nameIn(request, rolesPath);
+    const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
     const prefixes = record.rules.map(({ prefix }) => prefix);
     const warnings = [
@@ -91,7 +83,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
   });
   app.delete(`${rolesPath}*`, async (request, reply) => {
     enter(request);
-    const name = nameIn(request, rolesPath);
+    const name = nameIn(request.url, rolesPath);
     if (!table.roles.has(name)) throw new HttpError('NOT_FOUND', `role ${name} does not exist`);
     const users = access.tokens().filter(({ roles }) => roles.includes(name));
     if (users.length > 0)
@@ -121,7 +113,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
   });
   app.put(`${tokensPath}*`, async (request, reply) => {
     enter(request);
-    const id = nameIn(request, tokensPath);
+    const id = nameIn(request.url, tokensPath);
     const record = readJson(request.headers['content-type'], request.body, savedTokenSchema);
     await write(reply, tokenKey(id), record);
     await turnOn(reply);
@@ -130,7 +122,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
   });
   app.delete(`${tokensPath}*`, async (request, reply) => {
     enter(request);
-    const [id, record] = findToken(table.tokens, nameIn(request, tokensPath));
+    const [id, record] = findToken(table.tokens, nameIn(request.url, tokensPath));
     const tokens = new Map([...table.tokens].filter(([other]) => other !== id));
     const warnings = lockoutWarnings(table, { roles: table.roles, tokens }, Date.now());
     await write(reply, tokenKey(id), null);
@@ -147,14 +139,4 @@ function findToken(tokens: ReadonlyMap<string, TokenRecord>, given: string): rea
   if (matches.length === 1) return found;
   const ids = matches.map(([id]) => id).join(', ');
   throw new HttpError('BAD_REQUEST', `${matches.length} tokens are named ${given}: specify one of the IDs ${ids}`);
-}
-
-function nameIn({ url }: FastifyRequest, path: string): string {
-  const name = pathRest(url, path);
-  if (!/^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/.test(name))
-    throw new HttpError(
-      'BAD_REQUEST',
-      `${JSON.stringify(name)} is not a valid name: use 1 to 64 characters from A-Z a-z 0-9 . _ -`,
-    );
-  return name;
 }

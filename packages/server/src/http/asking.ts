@@ -2,6 +2,7 @@ import type { RegionId } from '@skerry/base';
 import {
   acknowledgement,
   partitionOf,
+  skippingSchemas,
   ticketText,
   type After,
   type Idempotency,
@@ -23,10 +24,11 @@ import type { ClientLimits } from '../limits.ts';
 import type { OpenRequests } from '../requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
-import { idempotencyOf } from './idempotency.ts';
+import { carrierOf, idempotencyOf } from './idempotency.ts';
 import { readParameters, patienceOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
 import { SessionPool } from '../session-pool.ts';
+import { HttpError } from './problem.ts';
 
 export interface AskingOptions {
   /** Of this node: it gives every answer. */
@@ -69,6 +71,7 @@ export class Asking {
   /** What callers hear is put together from all that was done for them. */
   readonly #tokens = new WeakMap<FastifyReply, CausalToken>();
   readonly #regions = new WeakMap<FastifyReply, RegionCount>();
+  readonly #skipsSchemas = new WeakSet<FastifyReply>();
 
   constructor(options: AskingOptions) {
     this.#options = options;
@@ -94,10 +97,11 @@ export class Asking {
     for (const end of this.#open) end();
   }
 
-  /** Reads the query of a route that also accepts `regions`, which then applies to every call that is made for the request. */
+  /** Reads the query of a route that also accepts `regions`, which, like `skipSchema`, applies to every call of the request. */
   parameters(reply: FastifyReply, names: readonly (keyof Parameters)[]): Parameters {
     const parameters = readParameters(reply.request.url, [...names, 'regions']);
     if (parameters.regions !== undefined) this.#regions.set(reply, parameters.regions);
+    if (parameters.skipSchema === true) this.#skipsSchemas.add(reply);
     return parameters;
   }
 
@@ -152,9 +156,10 @@ export class Asking {
 
   async write(
     reply: FastifyReply,
-    operation: WriteOperation,
+    given: WriteOperation,
     { key, timeoutMs, idempotency }: WriteOptions,
   ): Promise<Answer> {
+    const operation = this.#skipsSchemas.has(reply) ? skippingSchemas(given) : given;
     // A consistent set or delete neither shows nor depends on the current value.
     const isBlind = (operation.kind === 'set' || operation.kind === 'delete') && operation.consistent;
     const keys = operation.kind === 'txn' ? keysNamedBy(operation) : [key];
@@ -164,8 +169,26 @@ export class Asking {
     // This was the only attempt, so nothing was applied.
     if (answer.kind === 'error' && answer.code === 'SESSION_EXPIRED' && answer.ticket === undefined)
       answer = await this.#attempt(reply, request, attempt);
+    if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && idempotency !== undefined)
+      answer = await this.#unlessApplied(reply, answer, { key, timeoutMs, idempotency, operation });
     this.#tell(reply, { keys, answer });
     return answer;
+  }
+
+  /** A request with the same idempotency key may have been applied before the node knew the schema (I8). */
+  async #unlessApplied(
+    reply: FastifyReply,
+    violation: Extract<Answer, { kind: 'error' }>,
+    { key, timeoutMs, idempotency, operation }: WriteOptions & { idempotency: Idempotency; operation: WriteOperation },
+  ): Promise<Answer> {
+    // A quorum-less attempt can be pending on any node, and its retry must not wait for a quorum.
+    if (!('consistent' in operation) || operation.consistent) {
+      const lookup = { key, timeoutMs, idempotency: { ...idempotency, mode: 'lookup' } } as const;
+      const earlier = await this.write(reply, carrierOf(key), lookup);
+      if ('outcome' in earlier && !earlier.timeout) return earlier.outcome === 'refused' ? violation : earlier;
+    }
+    const detail = `${violation.detail}; an earlier request with this Idempotency-Key may have been applied`;
+    throw new HttpError(violation.code, detail, { definite: false });
   }
 
   /** What the caller's session has seen of a key's partition (null: of all). HTTP has no state, so the node remembers failed waits. */

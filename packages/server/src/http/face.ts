@@ -15,6 +15,7 @@ import type { ClientLimits } from '../limits.ts';
 import { Origins } from '../origins.ts';
 import { pollUntil, untilDrained } from '../poll.ts';
 import { pathOf } from '../request-path.ts';
+import type { Schemas } from '../schemas/schemas.ts';
 import { addAccessRoutes } from './access-routes.ts';
 import { makeApp } from './app.ts';
 import { Asking, type AskingOptions } from './asking.ts';
@@ -29,6 +30,7 @@ import { HttpError } from './problem.ts';
 import { runTransaction } from './txn-route.ts';
 import { addValueRoutes } from './value-routes.ts';
 import { isForLater, sendForLater, WatchStreams } from './watch-route.ts';
+import { SchemaRoutes } from './schema-routes.ts';
 
 export interface HttpApiOptions extends AskingOptions {
   readonly version: string;
@@ -42,6 +44,8 @@ export interface HttpApiOptions extends AskingOptions {
   readonly origins?: Origins;
   /** Default: everybody may do all. */
   readonly access?: NodeAccess;
+  /** Without it and `access`, there are no routes for schemas. */
+  readonly schemas?: Schemas;
   readonly log: Logger;
   readonly countError: (code: HttpError['problem']['code']) => void;
 }
@@ -65,7 +69,7 @@ export class HttpApi {
   #refusal: readonly [ErrorCode, string] = stopping;
 
   constructor(options: HttpApiOptions) {
-    const { region, limits, countRequest, access } = options;
+    const { region, limits, countRequest, access, schemas, valueBytesMax } = options;
     const asking = new Asking(options);
     this.#region = region;
     this.#countError = options.countError;
@@ -82,7 +86,7 @@ export class HttpApi {
     this.app.addHook('onSend', async (_request, reply) => {
       if (this.#refusing) reply.header('connection', 'close');
     });
-    addKeyRoutes(this.app, asking, { ...limits, valueBytesMax: options.valueBytesMax });
+    addKeyRoutes(this.app, asking, { ...limits, valueBytesMax });
     this.#documents = new DocumentRoutes(this.app, asking, limits);
     addValueRoutes(this.app, asking, limits);
     addHistoryRoutes(this.app, asking, options.rollbackLimits);
@@ -91,6 +95,8 @@ export class HttpApi {
       runTransaction(asking, reply),
     );
     if (access !== undefined) addAccessRoutes(this.app, asking, access);
+    if (access !== undefined && schemas !== undefined)
+      new SchemaRoutes({ ...limits, asking, access, schemas, valueBytesMax }).addTo(this.app);
     const document = openApiDocument({ version: options.version });
     this.app.get('/openapi.json', async () => document);
     this.app.get('/v1/watch', (request, reply) => {

@@ -32,7 +32,7 @@ interface Target {
 type RollbackBody = WithLongList<HttpRollbackResponse, 'changes'>;
 
 const listNames = ['since', 'limit', 'before', 'consistent', 'blocking', 'timeout'] as const;
-const rollbackNames = ['revision', 'time', 'dryRun', 'message', 'blocking', 'timeout'] as const;
+const rollbackNames = ['revision', 'time', 'dryRun', 'message', 'skipSchema', 'blocking', 'timeout'] as const;
 
 export function addHistoryRoutes(app: FastifyInstance, asking: Asking, limitsOf: () => RollbackLimits): void {
   app.get('/v1/history/*', ({ url }, reply) => listChanges(asking, reply, pathRest(url, '/v1/history/')));

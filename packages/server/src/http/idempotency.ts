@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { FailedCondition, Idempotency } from '@skerry/protocol';
+import type { FailedCondition, Idempotency, WriteOperation } from '@skerry/protocol';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { tokenOf } from '../access/callers.ts';
 import { readQuery } from './parameters.ts';
@@ -12,7 +12,14 @@ export interface IdempotencyOptions {
 }
 
 /** These parameters change how a write is carried out and not what it does, so a retry may use other values. */
-const deliveryParameters: ReadonlySet<string> = new Set(['consistent', 'blocking', 'timeout', 'w', 'regions']);
+const deliveryParameters: ReadonlySet<string> = new Set([
+  'consistent',
+  'blocking',
+  'timeout',
+  'w',
+  'regions',
+  'skipSchema',
+]);
 
 /** Translates the `Idempotency-Key` header; undefined if the write has none. Throws {@link HttpError}. */
 export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions): Idempotency | undefined {
@@ -26,6 +33,11 @@ export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions):
   reply.header('skerry-idempotency', 'honored');
   const name = digest([tokenOf(request.headers), target, key]);
   return { name, fingerprint: fingerprintOf(request), keepMs, mode: 'write' };
+}
+
+/** A transaction that only carries an idempotency key to the partition of `key`, and is never evaluated. */
+export function carrierOf(key: string): WriteOperation {
+  return { kind: 'txn', compares: [], then: [{ kind: 'get', key }], otherwise: [] };
 }
 
 /** The region stores the detail, which can quote a long part of the request. */

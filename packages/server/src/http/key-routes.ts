@@ -81,8 +81,8 @@ async function writeKey(
   write: Exclude<TxnOperation, { kind: 'get' }>,
 ): Promise<unknown> {
   const { key } = write;
-  const leasing = write.kind === 'set' ? (['ttl', 'lease'] as const) : [];
-  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'message', ...leasing]);
+  const ofSet = write.kind === 'set' ? (['ttl', 'lease', 'skipSchema'] as const) : [];
+  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'message', ...ofSet]);
   const { consistent = true, w } = parameters;
   const compare = preconditionOf(reply.request, key);
   if (compare === null) {
@@ -114,7 +114,7 @@ async function swapKey(asking: Asking, request: FastifyRequest, reply: FastifyRe
   if (!rest.endsWith(swapSuffix))
     throw new HttpError('METHOD_NOT_ALLOWED', 'POST is supported only on /v1/kv/<key>/swap');
   const key = rest.slice(0, -swapSuffix.length);
-  const parameters = asking.parameters(reply, ['blocking', 'timeout', 'ttl', 'lease', 'message']);
+  const parameters = asking.parameters(reply, ['blocking', 'timeout', 'ttl', 'lease', 'message', 'skipSchema']);
   const body = readJson(request.headers['content-type'], request.body, httpSwapBodySchema);
   const newValue = body.newValue === null ? null : bytesOf('newValue', body.newValue, body.encoding);
   const oldValue = body.oldValue === null ? null : bytesOf('oldValue', body.oldValue, body.encoding);

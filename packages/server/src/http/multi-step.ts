@@ -3,7 +3,7 @@ import type { Answer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import type { Asking } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
-import { failing } from './idempotency.ts';
+import { carrierOf, failing } from './idempotency.ts';
 
 export interface MultiStepOptions {
   /** The key or prefix that the request names. */
@@ -46,13 +46,11 @@ export class MultiStepRequest {
     return this.#send(this.idempotency && failing(this.idempotency, failure));
   }
 
-  /** The transaction only carries the idempotency key, and is never evaluated. */
   async #send(idempotency: Idempotency | undefined): Promise<Answer | null> {
     if (idempotency === undefined) return null;
     const key = this.#key;
-    const operation = { kind: 'txn', compares: [], then: [{ kind: 'get', key }], otherwise: [] } as const;
     const options = { key, timeoutMs: this.#leftMs(), idempotency };
-    const given = await this.#asking.write(this.#reply, operation, options);
+    const given = await this.#asking.write(this.#reply, carrierOf(key), options);
     const answer = given.kind === 'txn' ? given : expectAnswer(given, 'key');
     requireInTime(answer);
     return answer.outcome === 'refused' ? null : answer;

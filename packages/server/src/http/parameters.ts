@@ -1,4 +1,4 @@
-import { parseQuantity } from '@skerry/base';
+import { isName, parseQuantity } from '@skerry/base';
 import { leaseTtlMsMax, type RegionCount } from '@skerry/protocol';
 import { z } from 'zod';
 import { pathOf } from '../request-path.ts';
@@ -84,6 +84,9 @@ export interface Parameters {
   readonly message?: string | undefined;
   readonly dryRun?: boolean | undefined;
   readonly atomic?: boolean | undefined;
+  readonly skipSchema?: boolean | undefined;
+  readonly allowExisting?: boolean | undefined;
+  readonly schema?: string | undefined;
   readonly mode?: string | undefined;
   readonly partitions?: readonly number[] | undefined;
 }
@@ -115,6 +118,9 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   message: text,
   dryRun: flag,
   atomic: flag,
+  skipSchema: flag,
+  allowExisting: flag,
+  schema: text,
   mode: text,
   partitions: numbers,
 };
@@ -186,6 +192,16 @@ export function patienceOf(parameters: Parameters): Patience {
  */
 export function pathRest(url: string, prefix: string): string {
   return decodePercent(pathOf(url).slice(prefix.length));
+}
+
+/** The name of a role, token or schema that follows `prefix` in the path. */
+export function nameIn(url: string, prefix: string): string {
+  const name = pathRest(url, prefix);
+  if (isName(name)) return name;
+  throw new HttpError(
+    'BAD_REQUEST',
+    `${JSON.stringify(name)} is not a valid name: use 1 to 64 characters from A-Z a-z 0-9 . _ -`,
+  );
 }
 
 function decodePercent(text: string): string {

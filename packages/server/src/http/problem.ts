@@ -1,4 +1,4 @@
-import { errorEntry, type ErrorCode, type HttpProblem } from '@skerry/protocol';
+import { errorEntry, type ErrorCode, type HttpProblem, type HttpViolation } from '@skerry/protocol';
 
 /** Of every answer: the region that gave it. */
 export const regionHeader = 'skerry-region';
@@ -16,6 +16,7 @@ export class HttpError extends Error {
       readonly ticket?: string;
       readonly deleted?: number;
       readonly replicatedTo?: readonly string[];
+      readonly violations?: readonly HttpViolation[];
     } = {},
   ) {
     super(`${code}: ${detail}`);
@@ -32,6 +33,7 @@ export class HttpError extends Error {
       ...(options.ticket === undefined ? {} : { ticket: ticketAddress(options.ticket) }),
       ...(options.replicatedTo && { outcome: 'applied', replicatedTo: options.replicatedTo }),
       ...(options.deleted === undefined ? {} : { deleted: options.deleted }),
+      ...(options.violations && { violations: options.violations }),
     };
   }
 

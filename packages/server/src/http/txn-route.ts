@@ -12,7 +12,7 @@ import { rejectPreconditions } from './preconditions.ts';
 
 export async function runTransaction(asking: Asking, reply: FastifyReply): Promise<FastifyReply> {
   const { request } = reply;
-  const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout']));
+  const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout', 'skipSchema']));
   rejectPreconditions(request);
   const body = readJson(request.headers['content-type'], request.body, httpTxnBodySchema);
   const branch = (operations: readonly HttpTxnOperation[] = []): TxnOperation[] =>

@@ -183,6 +183,7 @@ export class Nonsense {
       compact: () => ({ key: '', revision: this.#pick(2, this.#count()) }),
       program: () => ({ steps: this.#few(() => programStep(2)), consistent: this.#rarely(() => false, true) }),
       purge: () => ({ key: key() }),
+      validate: () => ({ entries: this.#few(() => ({ key: key(), value: value() })) }),
       historyStatus: () => ({}),
       finalizeUpgrade: () => ({}),
       setHistory: () => ({ enabled: this.#rarely(() => false, true) }),

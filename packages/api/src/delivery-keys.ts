@@ -1,0 +1,46 @@
+/*
+ * Delivery records are registers among the system keys. The key of a record names the prefix that it is about, and that prefix decides
+ * who may use it. Only native calls that name a record, or a prefix of records, can see one.
+ */
+
+export const deliveryPrefix = '\u0000skerry/delivery/';
+
+/** `apply`: what the last apply wrote under the prefix. */
+export const recordKinds = ['apply'] as const;
+export type RecordKind = (typeof recordKinds)[number];
+
+/** The keys of all records of this kind whose prefix starts with `start`. */
+export function recordsUnder(kind: RecordKind, start: string): string {
+  return `${deliveryPrefix}${kind}/${start}`;
+}
+
+/** U+0000 ends the prefix, so that the records of `a/` are apart from those of `a/b/`. */
+export function recordKey(kind: RecordKind, prefix: string): string {
+  return `${recordsUnder(kind, prefix)}\0`;
+}
+
+/** Null if the key is not that of a delivery record. */
+export function parseRecordKey(key: string): { readonly kind: RecordKind; readonly prefix: string } | null {
+  const kind = recordKinds.find((one) => key.startsWith(recordsUnder(one, '')));
+  if (kind === undefined || !key.endsWith('\0')) return null;
+  const prefix = key.slice(recordsUnder(kind, '').length, -1);
+  return prefixProblem(prefix) === null ? { kind, prefix } : null;
+}
+
+const segmentsMax = 32;
+
+/** Why no record can be about this prefix; null if one can. */
+export function prefixProblem(prefix: string): string | null {
+  if (!prefix.endsWith('/')) return 'must end with "/"';
+  if (prefix.includes('\0')) return 'must not contain U+0000';
+  return prefix.split('/').length - 1 > segmentsMax ? `must have at most ${segmentsMax} segments` : null;
+}
+
+/** The prefixes that can own a key or contain a prefix, the shortest first: `a/` and `a/b/` for `a/b/c` and for `a/b/c/`. */
+export function prefixesAbove(key: string): string[] {
+  const prefixes: string[] = [];
+  for (let at = key.indexOf('/'); at >= 0 && at < key.length - 1; at = key.indexOf('/', at + 1)) {
+    if (prefixes.push(key.slice(0, at + 1)) === segmentsMax) break;
+  }
+  return prefixes;
+}

@@ -1,0 +1,57 @@
+import { utf8Decode, utf8Encode } from '@skerry/base';
+import type { WatchPage } from '@skerry/replica';
+import { expect, it } from 'vitest';
+import { OpenRequests } from '../requests.ts';
+import { RulesFeed } from './feed.ts';
+import { KeptRules } from './kept-rules.ts';
+import { roleKey, schemaPrefix } from './records.ts';
+
+/** A start of a node on this disk. `known` is what the feed has put in force. */
+function start(disk: Map<string, Uint8Array>) {
+  const written: string[] = [];
+  const kept = new KeptRules({
+    get: (key) => disk.get(key),
+    scan: ({ from, to }) =>
+      [...disk].filter(([key]) => from <= key && key < to).map(([key, value]) => ({ key, value })),
+    submit: async (writes) => {
+      for (const { key, value } of writes) {
+        written.push(key);
+        if (value === null) disk.delete(key);
+        else disk.set(key, value);
+      }
+    },
+  });
+  const known = new Map<string, string | null>();
+  const requests = new OpenRequests({ request: () => {}, cancel: () => {}, watchReady: () => {} });
+  const feed = new RulesFeed(requests, kept, (changes) => {
+    for (const { key, value } of changes) {
+      if (value === null) known.delete(key);
+      else known.set(key, utf8Decode(value));
+    }
+  });
+  const receive = (records: Record<string, string>, reset?: WatchPage['reset']) => {
+    const events = Object.entries(records).map(([key, text]) => ({ key, value: utf8Encode(text), version: '1' }));
+    feed.onAnswer(0, { kind: 'watch', events, cursor: '', ...(reset && { reset }) });
+  };
+  return { known: () => Object.fromEntries(known), receive, written };
+}
+
+const [role, a, b] = [roleKey('app'), `${schemaPrefix}a`, `${schemaPrefix}b`] as const;
+
+it('a node enforces its kept rules and schemas until the state arrives, and then forgets those that are gone', () => {
+  const disk = new Map<string, Uint8Array>();
+  start(disk).receive({ [role]: 'role', [a]: 'a', [b]: 'b' }, 'last');
+  const node = start(disk);
+  expect(node.known()).toEqual({ [role]: 'role', [a]: 'a', [b]: 'b' });
+  node.receive({ [a]: 'changed' }, 'more');
+  node.receive({}, 'last');
+  expect([node.known(), start(disk).known()]).toEqual([{ [a]: 'changed' }, { [a]: 'changed' }]);
+});
+
+it('a change of one schema writes no other record to the disk', () => {
+  const node = start(new Map());
+  node.receive({ [role]: 'role', [a]: 'a', [b]: 'b' }, 'last');
+  node.written.length = 0;
+  node.receive({ [role]: 'role', [a]: 'a', [b]: 'changed' }, 'last');
+  expect(node.written).toEqual(['server/schema/b']);
+});

@@ -1,0 +1,223 @@
+import { assertPresent, utf8Encode } from '@skerry/base';
+import {
+  httpSchemaBodySchema,
+  violationText,
+  type HttpSchemaResponse,
+  type HttpSchemasResponse,
+  type HttpSchemaSummary,
+  type HttpValidationResponse,
+  type HttpViolation,
+  type HttpViolationsResponse,
+} from '@skerry/protocol';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { auditRoutes } from '../access/audit-routes.ts';
+import { callerOf, requireOperate, setCaller } from '../access/callers.ts';
+import { needsFinalization } from '../access/guard.ts';
+import type { NodeAccess } from '../access/node-access.ts';
+import { schemaPrefix } from '../access/records.ts';
+import { noRights, type Rights } from '../access/rights.ts';
+import { pollUntil } from '../poll.ts';
+import { patternProblem, prefixesOf } from '../schemas/key-patterns.ts';
+import { SchemaTable } from '../schemas/schema-table.ts';
+import type { Schema } from '../schemas/schema.ts';
+import type { Schemas } from '../schemas/schemas.ts';
+import type { Asking } from './asking.ts';
+import { expectAnswer, problemOf } from './bodies.ts';
+import { readJson } from './json.ts';
+import { nameIn, pathRest, readParameters } from './parameters.ts';
+import { HttpError } from './problem.ts';
+import { checkStoredPage, validationOptionsOf } from './stored-violations.ts';
+import { writeSystemRecord } from './system-records.ts';
+
+export interface SchemaRoutesOptions {
+  readonly asking: Asking;
+  readonly access: NodeAccess;
+  readonly schemas: Schemas;
+  readonly httpJsonBytesMax: number;
+  readonly valueBytesMax: number;
+}
+
+const schemasPath = '/v1/schemas/';
+const validatePath = '/v1/validate/';
+const schemasMax = 2_000;
+const patternsMax = 32;
+/** A refusal lists about this many violations by stored values. */
+const listedMax = 20;
+/** A node that hosts no replica of a record learns of its own change through a watch. */
+const inForceMsMax = 1_000;
+
+/** Manages schemas, and validates values without writing them. */
+export class SchemaRoutes {
+  readonly #options: SchemaRoutesOptions;
+  readonly #table: SchemaTable;
+
+  constructor(options: SchemaRoutesOptions) {
+    this.#options = options;
+    this.#table = options.schemas.table;
+  }
+
+  addTo(app: FastifyInstance): void {
+    const options = this.#options;
+    auditRoutes(app, options.access.audit, schemasPath);
+    const value = { bodyLimit: options.valueBytesMax, config: { limit: 'limits.valueBytesMax' } };
+    app.get('/v1/schemas', async (request) => this.#list(request));
+    app.get(`${schemasPath}*`, async (request) => responseOf(this.#named(request)));
+    app.put(`${schemasPath}*`, { bodyLimit: options.httpJsonBytesMax }, (_request, reply) => this.#set(reply));
+    app.delete(`${schemasPath}*`, (_request, reply) => this.#delete(reply));
+    app.get('/v1/violations', (_request, reply) => this.#violations(reply));
+    app.post(`${validatePath}*`, value, (_request, reply) => this.#validate(reply));
+  }
+
+  #list(request: FastifyRequest): HttpSchemasResponse {
+    readParameters(request.url, []);
+    const rights = rightsOf(request);
+    return {
+      schemas: this.#table
+        .all()
+        .flatMap((one) => visiblePart(one, rights) ?? [])
+        .map(summaryOf),
+    };
+  }
+
+  #named(request: FastifyRequest): Schema {
+    readParameters(request.url, []);
+    return this.#find(request, nameIn(request.url, schemasPath));
+  }
+
+  #find(request: FastifyRequest, name: string): Schema {
+    const stored = this.#table.get(name);
+    const schema = stored === undefined ? null : visiblePart(stored, rightsOf(request));
+    if (schema === null) throw new HttpError('NOT_FOUND', `schema ${name} does not exist`);
+    return schema;
+  }
+
+  async #set(reply: FastifyReply): Promise<HttpSchemaResponse> {
+    const { request } = reply;
+    requireOperate(request.raw);
+    if (!this.#options.access.isFinalized()) throw new HttpError('UPGRADE_FIRST', needsFinalization('schemas'));
+    const { allowExisting = false } = readParameters(request.url, ['allowExisting']);
+    const schema = schemaIn(request);
+    const { name, ...record } = schema;
+    if (this.#table.size >= schemasMax && this.#table.get(name) === undefined)
+      throw new HttpError('LIMIT_EXCEEDED', `a cluster can have at most ${schemasMax} schemas; delete one first`);
+    await this.#requireUsable(reply, schema);
+    const rights = rightsOf(request);
+    setCaller(request.raw, null);
+    if (!allowExisting) await this.#requireNoViolation(reply, schema, rights);
+    await writeSystemRecord(this.#options.asking, reply, { key: schemaPrefix + name, record });
+    const text = JSON.stringify(schema);
+    await pollUntil(() => JSON.stringify(this.#table.get(name)) === text, inForceMsMax);
+    return responseOf(schema);
+  }
+
+  async #requireUsable(reply: FastifyReply, { name: _, ...record }: Schema): Promise<void> {
+    const { valueBytesMax, schemas } = this.#options;
+    const bytes = utf8Encode(JSON.stringify(record)).length;
+    if (bytes > valueBytesMax) {
+      const detail = `the stored schema would have ${bytes} bytes, the limit is ${valueBytesMax}; remove its whitespace or descriptions, or raise limits.valueBytesMax on the nodes`;
+      throw new HttpError('VALUE_TOO_LARGE', detail);
+    }
+    if (record.schema === null) return;
+    const compiled = await schemas.validator.compile(record.schema, validationOptionsOf(reply));
+    if (compiled.kind === 'error') throw problemOf(compiled);
+    if (compiled.problem !== null) throw new HttpError('BAD_REQUEST', `the schema cannot be used: ${compiled.problem}`);
+  }
+
+  /** Checks all stored values, and names only the keys that `rights` can read. */
+  async #requireNoViolation(reply: FastifyReply, schema: Schema, rights: Rights): Promise<void> {
+    const query = {
+      ...this.#options,
+      only: new SchemaTable([schema]),
+      prefixes: prefixesOf(schema.keys),
+      consistent: true,
+    };
+    const found: HttpViolation[] = [];
+    let after: string | null = '';
+    while (after !== null && found.length < listedMax) {
+      const page: HttpViolationsResponse = await checkStoredPage(reply, { ...query, after });
+      found.push(...page.violations);
+      after = page.next;
+    }
+    if (found.length === 0) return;
+    const violations = found.filter(({ key }) => rights.may('read', key)).slice(0, listedMax);
+    const count = new Set(found.map(({ key }) => key)).size;
+    const values = `${after === null ? '' : 'at least '}${count} stored ${count === 1 ? 'value violates' : 'values violate'}`;
+    const example =
+      violations[0] === undefined ? '' : `. The first is ${violationText(violations[0].key, violations[0])}`;
+    throw new HttpError('SCHEMA_VIOLATION', `${values} the schema, so it was not set${example}`, { violations });
+  }
+
+  async #delete(reply: FastifyReply): Promise<HttpSchemaResponse> {
+    const { request } = reply;
+    requireOperate(request.raw);
+    const schema = this.#named(request);
+    setCaller(request.raw, null);
+    await writeSystemRecord(this.#options.asking, reply, { key: schemaPrefix + schema.name, record: null });
+    await pollUntil(() => this.#table.get(schema.name) === undefined, inForceMsMax);
+    return responseOf(schema);
+  }
+
+  #violations(reply: FastifyReply): Promise<HttpViolationsResponse> {
+    const { request } = reply;
+    const {
+      schema: name,
+      after = '',
+      consistent = true,
+    } = readParameters(request.url, ['schema', 'after', 'consistent']);
+    const named = name === undefined ? null : this.#table.get(this.#find(request, name).name);
+    const only = named == null ? undefined : new SchemaTable([named]);
+    const rights = rightsOf(request);
+    const patterns = (only ?? this.#table).all().flatMap(({ keys }) => keys);
+    const prefixes = prefixesOf(patterns).flatMap((prefix) => rights.under('read', prefix));
+    return checkStoredPage(reply, { ...this.#options, only, prefixes, after, consistent });
+  }
+
+  async #validate(reply: FastifyReply): Promise<HttpValidationResponse> {
+    const { url, body } = reply.request;
+    readParameters(url, []);
+    const entries = [{ key: pathRest(url, validatePath), value: Buffer.isBuffer(body) ? body : Buffer.alloc(0) }];
+    const answer = await this.#options.asking.read(reply, { kind: 'validate', entries }, null);
+    const result = assertPresent(expectAnswer(answer, 'validation').results[0], 'each value has a result');
+    return { valid: result.violations.length === 0, ...result };
+  }
+}
+
+function schemaIn({ url, headers, body }: FastifyRequest): Schema {
+  const name = nameIn(url, schemasPath);
+  const { keys, format = null, schema, secret = false } = readJson(headers['content-type'], body, httpSchemaBodySchema);
+  if (keys.length > patternsMax)
+    throw new HttpError('BAD_REQUEST', `a schema can have at most ${patternsMax} key patterns, not ${keys.length}`);
+  for (const pattern of keys) {
+    const problem = patternProblem(pattern);
+    if (problem !== null)
+      throw new HttpError('BAD_REQUEST', `the key pattern ${JSON.stringify(pattern.slice(0, 80))} ${problem}`);
+  }
+  return { name, keys: [...new Set(keys)], format, schema: textOf(schema ?? null), secret };
+}
+
+function textOf(schema: object | string | boolean | null): string | null {
+  try {
+    return schema === null || typeof schema === 'string' ? schema : JSON.stringify(schema);
+  } catch {
+    throw new HttpError('BAD_REQUEST', 'the schema cannot be used: it is nested too deeply');
+  }
+}
+
+function rightsOf({ raw }: FastifyRequest): Rights {
+  return callerOf(raw)?.rights() ?? noRights;
+}
+
+/** A pattern is part of key names, so a caller sees only those that can match keys which it may read. */
+function visiblePart(schema: Schema, rights: Rights): Schema | null {
+  if (rights.mayOperate) return schema;
+  const keys = schema.keys.filter((key) => prefixesOf([key]).some((prefix) => rights.under('read', prefix).length > 0));
+  return keys.length === 0 ? null : { ...schema, keys };
+}
+
+function summaryOf({ name, keys, format, secret, schema }: Schema): HttpSchemaSummary {
+  return { name, keys, format, secret, syntaxOnly: schema === null };
+}
+
+function responseOf(schema: Schema): HttpSchemaResponse {
+  return { ...summaryOf(schema), schema: schema.schema };
+}

@@ -1,0 +1,59 @@
+import { compareText } from '@skerry/base';
+import type { HttpViolationsResponse } from '@skerry/protocol';
+import type { ListEntry } from '@skerry/replica';
+import type { FastifyReply } from 'fastify';
+import { senderOf } from '../access/callers.ts';
+import type { SchemaTable } from '../schemas/schema-table.ts';
+import type { ValidationOptions } from '../schemas/schema.ts';
+import type { Schemas } from '../schemas/schemas.ts';
+import type { Asking } from './asking.ts';
+import { expectAnswer, problemOf, requireInTime } from './bodies.ts';
+import { readTimeoutMsDefault } from './parameters.ts';
+
+export interface StoredQuery {
+  readonly asking: Asking;
+  readonly schemas: Schemas;
+  /** Replaces the schemas that the node knows. */
+  readonly only: SchemaTable | undefined;
+  /** In order. None contains another, and the caller may read all of each. */
+  readonly prefixes: readonly string[];
+  readonly after: string;
+  readonly consistent: boolean;
+}
+
+const keysPerPage = 100;
+
+export function validationOptionsOf(reply: FastifyReply): ValidationOptions {
+  return { caller: senderOf(reply.request.raw), isWanted: () => !reply.raw.destroyed };
+}
+
+/** Validates the next page of the stored values under the prefixes. */
+export async function checkStoredPage(reply: FastifyReply, query: StoredQuery): Promise<HttpViolationsResponse> {
+  const { entries, next } = await listPage(reply, query);
+  const values = entries.map(({ key, value }) => ({ key, value: value ?? ('otherType' as const) }));
+  const results = await query.schemas.check(values, { ...validationOptionsOf(reply), only: query.only });
+  if (!Array.isArray(results)) throw problemOf(results);
+  return {
+    checked: results.filter(({ schemas }) => schemas.length > 0).length,
+    violations: entries.flatMap(({ key }, at) => results[at]?.violations.map((one) => ({ key, ...one })) ?? []),
+    next,
+  };
+}
+
+/** Empty prefixes are skipped, and a page ends with the first one that has keys. */
+async function listPage(
+  reply: FastifyReply,
+  { asking, prefixes, after, consistent }: StoredQuery,
+): Promise<{ readonly entries: readonly ListEntry[]; readonly next: string | null }> {
+  const left = prefixes.filter((prefix) => after.startsWith(prefix) || compareText(after, prefix) < 0);
+  for (const prefix of left) {
+    const start = after.startsWith(prefix) ? after : '';
+    const operation = { kind: 'list', prefix, after: start, limit: keysPerPage, keysOnly: false, consistent } as const;
+    const page = expectAnswer(await asking.list(reply, operation, readTimeoutMsDefault), 'list');
+    requireInTime(page);
+    const last = page.next ?? page.entries.at(-1)?.key;
+    if (last === undefined) continue;
+    return { entries: page.entries, next: page.next === null && prefix === left.at(-1) ? null : last };
+  }
+  return { entries: [], next: null };
+}

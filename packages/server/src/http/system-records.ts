@@ -1,0 +1,19 @@
+import { utf8Encode } from '@skerry/base';
+import type { FastifyReply } from 'fastify';
+import type { Asking } from './asking.ts';
+import { expectAnswer, requireInTime } from './bodies.ts';
+
+const timeoutMs = 10_000;
+
+/** Stores a record as JSON, or deletes it if it is null. The request must have become the node's own. */
+export async function writeSystemRecord(
+  asking: Asking,
+  reply: FastifyReply,
+  { key, record }: { readonly key: string; readonly record: object | null },
+): Promise<void> {
+  const operation =
+    record === null
+      ? ({ kind: 'delete', key, consistent: true } as const)
+      : ({ kind: 'set', key, value: utf8Encode(JSON.stringify(record)), consistent: true } as const);
+  requireInTime(expectAnswer(await asking.write(reply, operation, { key, timeoutMs }), 'key'));
+}

@@ -1,0 +1,91 @@
+import { isWellFormed, utf8Length } from '@skerry/base';
+import { ownPrefix, withoutNested } from '../access/rights.ts';
+
+const patternBytesMax = 512;
+const wildcardsMax = 8;
+const slash = '/'.charCodeAt(0);
+
+/** No pattern matches the system keys, or the keys of locks, elections and `getLastLog`. */
+const exemptPrefixes = [ownPrefix, 'skerry/lock/', 'skerry/election/', 'skerry/last-log/'];
+
+/** Why the text cannot be a pattern; null if it can. */
+export function patternProblem(pattern: string): string | null {
+  if (!isWellFormed(pattern)) return 'contains a lone surrogate';
+  if (utf8Length(pattern) > patternBytesMax) return `exceeds ${patternBytesMax} bytes`;
+  return (pattern.match(/\*+/g)?.length ?? 0) > wildcardsMax ? `has more than ${wildcardsMax} wildcards` : null;
+}
+
+/** The prefixes that contain every key which the patterns match, in order. None contains another. */
+export function prefixesOf(patterns: readonly string[]): readonly string[] {
+  return withoutNested(patterns.map((pattern) => pattern.split('*', 1)[0] as string));
+}
+
+/** A position in one or more patterns. */
+class State<T> {
+  /** The wildcard that leads here, which can consume more characters. */
+  readonly wildcard: '*' | '**' | null;
+  /** By UTF-16 code unit. */
+  readonly next = new Map<number, State<T>>();
+  afterStar: State<T> | null = null;
+  afterDoubleStar: State<T> | null = null;
+  /** Of the patterns that end here. */
+  readonly values: T[] = [];
+  /** The last step of a match in which this state was entered. */
+  step = 0;
+
+  constructor(wildcard: State<T>['wildcard']) {
+    this.wildcard = wildcard;
+  }
+}
+
+/**
+ * Matches a key against many patterns in one pass. `*` matches within one segment, and `**` matches anything. The patterns share a trie,
+ * whose states are followed together, so a match never backtracks, and ends at the first character that no pattern allows.
+ */
+export class KeyPatterns<T> {
+  readonly #start = new State<T>(null);
+  #step = 0;
+
+  add(pattern: string, value: T): void {
+    let state = this.#start;
+    for (const [token] of pattern.matchAll(/\*+|[^*]/g)) {
+      if (token === '*') state = state.afterStar ??= new State('*');
+      else if (token.startsWith('*')) state = state.afterDoubleStar ??= new State('**');
+      else {
+        const unit = token.charCodeAt(0);
+        if (!state.next.has(unit)) state.next.set(unit, new State(null));
+        state = state.next.get(unit) as State<T>;
+      }
+    }
+    state.values.push(value);
+  }
+
+  /** The values of the patterns that match, each once. */
+  match(key: string): readonly T[] {
+    let states: State<T>[] = [];
+    this.#step++;
+    this.#enter(this.#start, states);
+    for (let at = 0; at < key.length && states.length > 0; at++) {
+      const unit = key.charCodeAt(at);
+      const following: State<T>[] = [];
+      this.#step++;
+      for (const state of states) {
+        if (state.wildcard === '**' || (state.wildcard === '*' && unit !== slash)) this.#enter(state, following);
+        this.#enter(state.next.get(unit) ?? null, following);
+      }
+      states = following;
+    }
+    if (states.every(({ values }) => values.length === 0)) return [];
+    if (exemptPrefixes.some((prefix) => key.startsWith(prefix))) return [];
+    return [...new Set(states.flatMap(({ values }) => values))];
+  }
+
+  /** A wildcard can match nothing, so the states behind wildcards are entered too. */
+  #enter(state: State<T> | null, states: State<T>[]): void {
+    if (state === null || state.step === this.#step) return;
+    state.step = this.#step;
+    states.push(state);
+    this.#enter(state.afterStar, states);
+    this.#enter(state.afterDoubleStar, states);
+  }
+}

@@ -1,0 +1,112 @@
+import type { RegionId } from '@skerry/base';
+import { allSteps, ticketText, validateEntriesMax, violationText, type ValidateOperation } from '@skerry/protocol';
+import type { Answer, ClientRequest } from '@skerry/replica';
+import type { ValidationOptions } from './schema.ts';
+import type { KeyedValue, Schemas } from './schemas.ts';
+
+type Operation = ClientRequest['operation'];
+type ErrorAnswer = Extract<Answer, { kind: 'error' }>;
+
+export interface StageContext extends ValidationOptions {
+  /** The initial partition of the request's first key. */
+  readonly partition: number;
+  /** Sends a request of the node itself, which ends with the caller's. */
+  readonly ask: (request: ClientRequest) => Promise<Answer>;
+}
+
+/** An error lists this many violations, and counts the rest. */
+const listedMax = 3;
+
+/** The part of the admit stage that keeps a write from violating a schema (I21). */
+export class SchemaStage {
+  readonly #schemas: Schemas;
+  readonly #region: RegionId;
+
+  constructor(schemas: Schemas, region: RegionId) {
+    this.#schemas = schemas;
+    this.#region = region;
+  }
+
+  /** True if the operation must pass {@link check}. */
+  concerns(operation: Operation): boolean {
+    const { table } = this.#schemas;
+    if (table.size === 0) return operation.kind === 'validate';
+    return operation.kind === 'validate' || valuesOf(operation).some(({ key }) => table.matching(key).length > 0);
+  }
+
+  /** The response to the request, or null if it goes on to the replica. */
+  async check(request: ClientRequest, context: StageContext): Promise<Answer | null> {
+    const { operation } = request;
+    if (operation.kind === 'validate') return this.#validate(operation, context);
+    const refusal = await this.#refusalOf(valuesOf(operation), context);
+    if (refusal?.code !== 'SCHEMA_VIOLATION' || request.id?.retry !== true) return refusal;
+    const ticket = ticketText({ region: this.#region, partition: context.partition, ...request.id });
+    return refusalOfRetry(request, { ...refusal, ticket }, context);
+  }
+
+  async #validate({ entries }: ValidateOperation, context: StageContext): Promise<Answer> {
+    if (entries.length > validateEntriesMax) {
+      const detail = `one request can validate at most ${validateEntriesMax} values, not ${entries.length}`;
+      return { kind: 'error', code: 'LIMIT_EXCEEDED', detail };
+    }
+    const results = await this.#schemas.check(entries, context);
+    return Array.isArray(results) ? { kind: 'validation', results } : results;
+  }
+
+  async #refusalOf(values: readonly KeyedValue[], context: StageContext): Promise<ErrorAnswer | null> {
+    const { version } = this.#schemas.table;
+    const before = this.#schemasOf(values);
+    const results = await this.#schemas.check(values, context);
+    if (!Array.isArray(results)) return results;
+    const texts = values.flatMap(({ key }, at) => results[at]?.violations.map((one) => violationText(key, one)) ?? []);
+    if (texts.length > 0) {
+      const more = texts.length > listedMax ? [`and ${texts.length - listedMax} more`] : [];
+      return { kind: 'error', code: 'SCHEMA_VIOLATION', detail: [...texts.slice(0, listedMax), ...more].join('; ') };
+    }
+    if (version === this.#schemas.table.version) return null;
+    // The node may have learned of another schema for these keys meanwhile.
+    return [...this.#schemasOf(values)].every((one) => before.has(one)) ? null : this.#refusalOf(values, context);
+  }
+
+  #schemasOf(values: readonly KeyedValue[]): ReadonlySet<object> {
+    return new Set(values.flatMap(({ key }) => this.#schemas.table.matching(key)));
+  }
+}
+
+/**
+ * An earlier attempt may have passed a node that did not know the schema (I8). Resolving its ticket either prevents it for good, or shows
+ * that the log has its result, which the retry then receives. The refusal keeps the ticket if the outcome stays unknown.
+ */
+async function refusalOfRetry(
+  { operation, timeoutMs }: ClientRequest,
+  refusal: ErrorAnswer & { readonly ticket: string },
+  { ask }: StageContext,
+): Promise<Answer | null> {
+  // A quorum-less write cannot be prevented once a node has stored it.
+  if ('consistent' in operation && !operation.consistent) return refusal;
+  const { ticket, ...definite } = refusal;
+  const earlier = await ask({ operation: { kind: 'resolve', ticket }, timeoutMs });
+  if (!('outcome' in earlier) || earlier.timeout) return refusal;
+  return earlier.outcome === 'notApplied' ? definite : null;
+}
+
+/** The values that any branch of an operation can write. */
+function valuesOf(operation: Operation): readonly KeyedValue[] {
+  if ('skipSchema' in operation) return [];
+  switch (operation.kind) {
+    case 'set':
+      return [operation];
+    case 'swap':
+      return operation.newValue === null ? [] : [{ key: operation.key, value: operation.newValue }];
+    case 'update':
+      return [{ key: operation.key, value: 'otherType' }];
+    case 'txn':
+      return [...operation.then, ...operation.otherwise].filter((one) => one.kind === 'set');
+    case 'program':
+      return allSteps(operation.steps).flatMap((step) =>
+        (step.kind === 'put' || step.kind === 'lock') && step.value !== null ? [step] : [],
+      );
+    default:
+      return [];
+  }
+}
