@@ -1,17 +1,13 @@
 import { loadDocumentEngine } from '@skerry/crdt';
-import type { DocumentJob, JobOutcome, WorkerReport } from './jobs.ts';
+import { report, serveJobs } from '../workers/reports.ts';
+import type { DocumentJob } from './jobs.ts';
 import { runJob } from './run-job.ts';
 
-/* The entry point of a worker process. It exits when its node does, because only their channel keeps it alive. */
-
-function report(outcome: JobOutcome): void {
-  process.send?.({ outcome, residentBytes: process.memoryUsage.rss() } satisfies WorkerReport);
-}
+/* The entry point of a document worker. */
 
 try {
   const engine = await loadDocumentEngine();
-  process.on('message', (job: DocumentJob) => report(runJob(engine, job)));
-  report({ kind: 'done', result: null });
+  serveJobs((job: DocumentJob) => runJob(engine, job));
 } catch (error) {
   report({ kind: 'crashed', cause: String(error) });
 }

@@ -23,18 +23,6 @@ export interface JobResults {
   readonly compact: Chunk;
 }
 
-export type JobOutcome =
-  | { readonly kind: 'done'; readonly result: JobResults[keyof JobResults] }
-  | { readonly kind: 'rejected'; readonly code: ErrorCode; readonly detail: string }
-  /** The worker ran out of memory or failed in another way, and must not be used again. */
-  | { readonly kind: 'crashed'; readonly cause: string };
-
-/** A worker sends one report when it has started, and one for each job. */
-export interface WorkerReport {
-  readonly outcome: JobOutcome;
-  readonly residentBytes: number;
-}
-
 /** The job is rejected, and the document stays unchanged. */
 export class DocumentError extends Error {
   override readonly name = 'DocumentError';

@@ -1,6 +1,7 @@
 import { loadDocumentEngine, type DocumentEngine } from '@skerry/crdt';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { Chunk, JobOutcome } from './jobs.ts';
+import type { JobOutcome } from '../workers/reports.ts';
+import type { Chunk } from './jobs.ts';
 import { runJob } from './run-job.ts';
 
 let engine: DocumentEngine;
@@ -10,7 +11,7 @@ beforeAll(async () => {
 
 let actors = 0;
 
-function tryPatch(chunks: readonly Uint8Array[], patch: string | object): JobOutcome {
+function tryPatch(chunks: readonly Uint8Array[], patch: string | object): JobOutcome<unknown> {
   const text = typeof patch === 'string' ? patch : JSON.stringify(patch);
   const actor = (++actors).toString(16).padStart(16, '0');
   const format = text.startsWith('[') ? 'jsonPatch' : 'mergePatch';

@@ -1,7 +1,8 @@
 import { DecodeError } from '@skerry/base';
 import type { DocumentEngine } from '@skerry/crdt';
+import type { JobOutcome } from '../workers/reports.ts';
 import { contentText, parseContent } from './content.ts';
-import { DocumentError, type DocumentJob, type JobOutcome, type JobResults } from './jobs.ts';
+import { DocumentError, type DocumentJob, type JobResults } from './jobs.ts';
 import { parseLiterals } from './literals.ts';
 import { applyJsonPatch, applyMergePatch } from './patches.ts';
 
@@ -9,7 +10,7 @@ import { applyJsonPatch, applyMergePatch } from './patches.ts';
 const contentCharactersMax = 16 * 2 ** 20;
 
 /** What a worker does with one job. It may take any amount of time and memory. */
-export function runJob(engine: DocumentEngine, job: DocumentJob): JobOutcome {
+export function runJob(engine: DocumentEngine, job: DocumentJob): JobOutcome<JobResults[keyof JobResults]> {
   try {
     return { kind: 'done', result: resultOf(engine, job) };
   } catch (error) {

@@ -1,16 +1,21 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { DocumentJob, JobOutcome, WorkerReport } from './jobs.ts';
-
-/** This path leads to the compiled worker from the sources as well, which tests run. */
-const entry = fileURLToPath(new URL('../../dist/documents/document-worker.js', import.meta.url));
+import type { JobOutcome, WorkerReport } from './reports.ts';
 
 const startMsMax = 30_000;
 const mebibyte = 2 ** 20;
 const wasmPageBytes = 2 ** 16;
 const wasmPagesMax = 2 ** 16;
 
-export type WorkerOutcome = JobOutcome | { readonly kind: 'timedOut' };
+export type WorkerOutcome<Result> = JobOutcome<Result> | { readonly kind: 'timedOut' };
+
+export interface WorkerProgram {
+  /** A module that calls `serveJobs`. */
+  readonly entry: URL;
+  readonly heapBytesMax: number;
+  /** Null if the program uses no WebAssembly. */
+  readonly wasmBytesMax: number | null;
+}
 
 /**
  * Runs one job at a time. It is a process and not a thread, because the limits of a thread do not cover WebAssembly's memory, and a
@@ -21,20 +26,19 @@ export class WorkerProcess {
   readonly #growthBytesMax: number;
   /** Resident memory after the start; null until then. */
   #baseBytes: number | null = null;
-  #settle: ((outcome: WorkerOutcome) => void) | null = null;
+  #settle: ((outcome: WorkerOutcome<unknown>) => void) | null = null;
   #isAlive = true;
   /** `done` once the worker accepts jobs. */
-  readonly started: Promise<WorkerOutcome>;
+  readonly started: Promise<WorkerOutcome<unknown>>;
 
-  constructor(memoryBytesMax: number) {
-    const halfBytes = memoryBytesMax / 2;
-    this.#growthBytesMax = halfBytes / 2;
+  constructor({ entry, heapBytesMax, wasmBytesMax }: WorkerProgram) {
+    this.#growthBytesMax = (wasmBytesMax ?? Infinity) / 2;
+    const execArgv = [`--max-old-space-size=${Math.ceil(heapBytesMax / mebibyte)}`];
+    if (wasmBytesMax !== null)
+      execArgv.push(`--wasm-max-mem-pages=${Math.min(Math.ceil(wasmBytesMax / wasmPageBytes), wasmPagesMax)}`);
     const { NODE_OPTIONS: _, ...env } = process.env;
-    this.#child = fork(entry, {
-      execArgv: [
-        `--max-old-space-size=${Math.ceil(halfBytes / mebibyte)}`,
-        `--wasm-max-mem-pages=${Math.min(Math.ceil(halfBytes / wasmPageBytes), wasmPagesMax)}`,
-      ],
+    this.#child = fork(fileURLToPath(entry), {
+      execArgv,
       env,
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
@@ -49,18 +53,19 @@ export class WorkerProcess {
     return this.#isAlive;
   }
 
-  run(job: DocumentJob, limitMs: number): Promise<WorkerOutcome> {
+  /** Kills the worker after `limitMs`. */
+  run<Result>(job: object, limitMs: number): Promise<WorkerOutcome<Result>> {
     const outcome = this.#nextOutcome(limitMs);
     // A closed channel emits `error`.
     this.#child.send(job);
-    return outcome;
+    return outcome as Promise<WorkerOutcome<Result>>;
   }
 
   stop(): void {
     this.#end({ kind: 'crashed', cause: 'the worker was stopped' });
   }
 
-  #nextOutcome(limitMs: number): Promise<WorkerOutcome> {
+  #nextOutcome(limitMs: number): Promise<WorkerOutcome<unknown>> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => this.#end({ kind: 'timedOut' }), limitMs);
       this.#settle = (outcome) => {
@@ -78,7 +83,7 @@ export class WorkerProcess {
     else this.#settle?.(outcome);
   }
 
-  #end(outcome: WorkerOutcome): void {
+  #end(outcome: WorkerOutcome<unknown>): void {
     if (this.#isAlive && this.#child.pid !== undefined) this.#child.kill('SIGKILL');
     this.#isAlive = false;
     this.#settle?.(outcome);
