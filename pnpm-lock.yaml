@@ -30,6 +30,12 @@ catalogs:
     '@zag-js/tree-view':
       specifier: ~1.44.0
       version: 1.44.0
+    ajv:
+      specifier: ^8.20.0
+      version: 8.20.0
+    ajv-draft-04:
+      specifier: ^1.0.0
+      version: 1.0.0
     axe-core:
       specifier: ^4.14.1
       version: 4.14.1
@@ -102,6 +108,9 @@ catalogs:
     rolldown:
       specifier: ^1.2.19
       version: 1.2.19
+    smol-toml:
+      specifier: ^1.9.1
+      version: 1.9.1
     typescript:
       specifier: ~7.0.2
       version: 7.0.2
@@ -430,6 +439,12 @@ importers:
       '@skerry/storage-lmdb':
         specifier: workspace:*
         version: link:../storage-lmdb
+      ajv:
+        specifier: 'catalog:'
+        version: 8.20.0
+      ajv-draft-04:
+        specifier: 'catalog:'
+        version: 1.0.0(ajv@8.20.0)
       fastify:
         specifier: 'catalog:'
         version: 5.12.8
@@ -442,9 +457,15 @@ importers:
       prom-client:
         specifier: 'catalog:'
         version: 15.1.3
+      smol-toml:
+        specifier: 'catalog:'
+        version: 1.9.1
       ws:
         specifier: 'catalog:'
         version: 8.23.0
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -1493,6 +1514,14 @@ packages:
   abstract-logging@2.0.1:
     resolution: {integrity: sha512-2BjRTZxTPvheOvGbBslFSYOUkr+SjPtOnrLP33f+VIWLzezQpZcqVg7ja3L4dBXmzzgwT+a029jRx5PCi3JuiA==}
 
+  ajv-draft-04@1.0.0:
+    resolution: {integrity: sha512-mv00Te6nmYbRp5DCwclxtt7yV/joXJPGS7nM+97GdxvuttCOfgI3K4U25zboyeX0O+myI8ERluxQe5wljMmVIw==}
+    peerDependencies:
+      ajv: ^8.5.0
+    peerDependenciesMeta:
+      ajv:
+        optional: true
+
   ajv-formats@3.0.1:
     resolution: {integrity: sha512-8iUql50EUR+uUcdRQ3HDqa6EVyo3docL8g5WJ3FNcWmu62IbkGUue/pEyLBW8VGKKucTPgqeks4fIU1DA4yowQ==}
     peerDependencies:
@@ -2001,6 +2030,10 @@ packages:
 
   siginfo@2.0.0:
     resolution: {integrity: sha512-ybx0WO1/8bSBLEWXZvEd7gMW3Sn3JFlW3TvX1nREbDLRNQNaeNN8WK0meBwPdAaOI7TtRRRJn/Es1zhrrCHu7g==}
+
+  smol-toml@1.9.1:
+    resolution: {integrity: sha512-j7WyPdf0CJoutMzMoPLF/bVXHtKZIT9Rb4eGeEbWw8X2t5oirjPgpL+OpaENZrILYaXqYwnVH+qgUwVbl+pUJQ==}
+    engines: {node: '>= 18'}
 
   sonic-boom@4.2.1:
     resolution: {integrity: sha512-w6AxtubXa2wTXAUsZMMWERrsIRAdrK0Sc+FUytWvYAhBJLyuI4llrMIC1DtlNSdI99EI86KZum2MMq3EAZlF9Q==}
@@ -2856,6 +2889,10 @@ snapshots:
 
   abstract-logging@2.0.1: {}
 
+  ajv-draft-04@1.0.0(ajv@8.20.0):
+    optionalDependencies:
+      ajv: 8.20.0
+
   ajv-formats@3.0.1(ajv@8.20.0):
     optionalDependencies:
       ajv: 8.20.0
@@ -3357,6 +3394,8 @@ snapshots:
   set-cookie-parser@3.2.3: {}
 
   siginfo@2.0.0: {}
+
+  smol-toml@1.9.1: {}
 
   sonic-boom@4.2.1:
     dependencies:

@@ -14,6 +14,8 @@ catalog:
   '@types/ws': ^8.18.2
   '@zag-js/preact': ~1.44.0
   '@zag-js/tree-view': ~1.44.0
+  ajv: ^8.20.0
+  ajv-draft-04: ^1.0.0
   axe-core: ^4.14.1
   commander: ^14.0.3
   consul: 2.0.1
@@ -38,6 +40,7 @@ catalog:
   protobufjs: ^8.8.1
   reflect-metadata: ^0.2.2
   rolldown: ^1.2.19
+  smol-toml: ^1.9.1
   typescript: ~7.0.2
   uplot: ^1.6.32
   vite: ^8.3.8

@@ -384,6 +384,9 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'idempotencyKeepMs',
     'documentWorkMsMax',
     'documentMemoryBytesMax',
+    'validationWorkMsMax',
+    'validationParseMsMax',
+    'validationMemoryBytesMax',
   ]),
   peerLimits: overrides(defaultPeerLimits, 'Limits for connections within a region, as name=number pairs.', [
     'frameBytesMax',

@@ -56,6 +56,8 @@ const timers: ReadonlySet<string> = new Set([
   'redialMsMax',
   'httpUnreadMs',
   'documentWorkMsMax',
+  'validationWorkMsMax',
+  'validationParseMsMax',
 ]);
 
 function capped<Group extends object>(group: Group): Group {

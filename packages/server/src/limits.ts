@@ -28,6 +28,12 @@ export interface ClientLimits {
   readonly documentWorkMsMax: number;
   /** Of each document worker, half for JavaScript and half for WebAssembly. */
   readonly documentMemoryBytesMax: number;
+  /** How long a worker may take to check one parsed value against its schemas. */
+  readonly validationWorkMsMax: number;
+  /** How long a worker may take to parse one value, or to compile one schema. */
+  readonly validationParseMsMax: number;
+  /** The heap of each validation worker. */
+  readonly validationMemoryBytesMax: number;
 }
 
 export const defaultClientLimits: ClientLimits = {
@@ -45,6 +51,9 @@ export const defaultClientLimits: ClientLimits = {
   idempotencyKeepMs: 24 * 3_600_000,
   documentWorkMsMax: 10_000,
   documentMemoryBytesMax: 512 * 1_024 * 1_024,
+  validationWorkMsMax: 1_000,
+  validationParseMsMax: 10_000,
+  validationMemoryBytesMax: 512 * 1_024 * 1_024,
 };
 
 /** Limits of one connection between two nodes. */

@@ -1,0 +1,107 @@
+import type { ValueFormat, Violation } from '@skerry/protocol';
+import type { CompileJob, CompileResult, Interruption, JobValue, ValidateJob, ValidateResult } from './jobs.ts';
+import { compileSchema, type Compilation } from './json-schema/compile.ts';
+import { findingsMax } from './json-schema/explain.ts';
+import { ParseError, type ParsedDocument } from './parsing/document.ts';
+import { parseValue } from './parsing/parse.ts';
+import { SchemaCache } from './schema-cache.ts';
+import { timedOut, type RunWithin } from './time-limit.ts';
+import { parseViolation, schemaViolations } from './violations.ts';
+
+/** A job starts no further value after this time. */
+const turnMs = 20;
+/** A schema whose compilation timed out is not compiled again for this long, so that each of its values does not pay for that. */
+const retryMs = 30_000;
+
+export interface RunnerOptions {
+  readonly cachedCharactersMax: number;
+  readonly runWithin: RunWithin;
+  readonly nowMs: () => number;
+}
+
+type Cached = Compilation | { readonly kind: 'timedOut'; readonly retryAtMs: number };
+type Parsed = Map<ValueFormat, ParsedDocument[] | Violation>;
+
+/** What a validation worker does. Compiling, parsing and checking have separate time limits. */
+export class JobRunner {
+  readonly #options: RunnerOptions;
+  readonly #schemas: SchemaCache<Cached>;
+
+  constructor(options: RunnerOptions) {
+    this.#options = options;
+    this.#schemas = new SchemaCache(options.cachedCharactersMax);
+  }
+
+  compile({ text, limitMs }: CompileJob): CompileResult {
+    const compilation = this.#options.runWithin(limitMs, () => compileSchema(text, { isNew: true }));
+    if (compilation === timedOut) return { kind: 'timedOut' };
+    return { kind: 'done', problem: compilation.kind === 'refused' ? compilation.problem : null };
+  }
+
+  validate(job: ValidateJob): ValidateResult {
+    const endMs = this.#options.nowMs() + turnMs;
+    const violations: Violation[][] = [];
+    for (const value of job.values) {
+      const result = this.#validateOne(value, job);
+      if (!Array.isArray(result)) return { violations, interruption: result };
+      violations.push(result);
+      if (this.#options.nowMs() >= endMs) break;
+    }
+    return { violations, interruption: null };
+  }
+
+  #validateOne(value: JobValue, job: ValidateJob): Violation[] | Interruption {
+    const compilations = new Map<string | null, Compilation>();
+    for (const { name, schemaId } of value.checks) {
+      if (schemaId === null) continue;
+      const cached = this.#compiled(schemaId, job);
+      if (cached === undefined) return { kind: 'missingSchema' };
+      if (cached.kind === 'timedOut') return { kind: 'timedOut', limit: 'compileMs', schema: name };
+      compilations.set(schemaId, cached);
+    }
+    const { runWithin } = this.#options;
+    let current = value.checks[0]?.name ?? '';
+    const parsed = runWithin(job.limits.parseMs, () => parseFormats(value));
+    if (parsed === timedOut) return { kind: 'timedOut', limit: 'parseMs', schema: current };
+    const violations = [...parsed.values()].flatMap((result) => (Array.isArray(result) ? [] : [result]));
+    if (compilations.size === 0) return violations;
+    const outcome = runWithin(job.limits.workMs, () => {
+      for (const { name, format, schemaId } of value.checks) {
+        const [compilation, documents] = [compilations.get(schemaId), parsed.get(format)];
+        if (compilation === undefined || !Array.isArray(documents) || violations.length >= findingsMax) continue;
+        current = name;
+        violations.push(...schemaViolations(compilation, documents, { name, secret: value.secret }));
+      }
+    });
+    for (const compilation of compilations.values()) if (compilation.kind === 'compiled') compilation.schema.forget();
+    return outcome === timedOut
+      ? { kind: 'timedOut', limit: 'workMs', schema: current }
+      : violations.slice(0, findingsMax);
+  }
+
+  #compiled(id: string, { texts, limits }: ValidateJob): Cached | undefined {
+    const { runWithin, nowMs } = this.#options;
+    const cached = this.#schemas.get(id);
+    if (cached !== undefined && (cached.kind !== 'timedOut' || nowMs() < cached.retryAtMs)) return cached;
+    const text = texts.get(id);
+    if (text === undefined) return undefined;
+    const compilation = runWithin(limits.compileMs, () => compileSchema(text, { isNew: false }));
+    const entry: Cached = compilation === timedOut ? { kind: 'timedOut', retryAtMs: nowMs() + retryMs } : compilation;
+    this.#schemas.set(id, text, entry);
+    return entry;
+  }
+}
+
+/** A syntax error is reported once, for the first schema of that format. */
+function parseFormats({ bytes, checks, secret }: JobValue): Parsed {
+  const parsed: Parsed = new Map();
+  for (const { name, format } of checks) {
+    try {
+      if (!parsed.has(format)) parsed.set(format, parseValue(bytes, format));
+    } catch (error) {
+      if (!(error instanceof ParseError)) throw error;
+      parsed.set(format, parseViolation(error, { name, secret }));
+    }
+  }
+  return parsed;
+}

@@ -1,0 +1,55 @@
+import type { ValueFormat, Violation } from '@skerry/protocol';
+
+/* The messages between a node and its validation workers. */
+
+export interface TimeLimits {
+  /** For compiling one schema. */
+  readonly compileMs: number;
+  /** For parsing one value, in all of its formats. */
+  readonly parseMs: number;
+  /** For checking one parsed value against all of its schemas. */
+  readonly workMs: number;
+}
+
+export interface Check {
+  readonly name: string;
+  readonly format: ValueFormat;
+  /** A hash of the JSON Schema's text. Null checks only the syntax. */
+  readonly schemaId: string | null;
+}
+
+export interface JobValue {
+  readonly bytes: Uint8Array;
+  readonly checks: readonly Check[];
+  readonly secret: boolean;
+}
+
+export interface ValidateJob {
+  readonly kind: 'validate';
+  readonly values: readonly JobValue[];
+  /** By `schemaId`. The node sends them only after the worker has missed one. */
+  readonly texts: ReadonlyMap<string, string>;
+  readonly limits: TimeLimits;
+}
+
+export interface CompileJob {
+  readonly kind: 'compile';
+  readonly text: string;
+  readonly limitMs: number;
+}
+
+export type ValidationJob = ValidateJob | CompileJob;
+
+/** Why a value has no verdict. */
+export type Interruption =
+  | { readonly kind: 'missingSchema' }
+  | { readonly kind: 'timedOut'; readonly limit: keyof TimeLimits; readonly schema: string };
+
+export interface ValidateResult {
+  /** Of the job's first values. A worker returns early, so that other callers get their turn. */
+  readonly violations: readonly (readonly Violation[])[];
+  /** Of the next value. */
+  readonly interruption: Interruption | null;
+}
+
+export type CompileResult = { readonly kind: 'done'; readonly problem: string | null } | { readonly kind: 'timedOut' };

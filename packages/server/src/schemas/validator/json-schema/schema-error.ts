@@ -1,0 +1,14 @@
+import { pointerOf, type Path } from '../wording.ts';
+
+/** The text cannot be used as a JSON Schema. */
+export class SchemaError extends Error {
+  override readonly name = 'SchemaError';
+  /** The place in the schema. */
+  readonly path: Path;
+
+  /** `problem` continues a sentence whose subject is the place. */
+  constructor(path: Path, problem: string) {
+    super(`${pointerOf(path) || 'the schema'} ${problem}`);
+    this.path = path;
+  }
+}

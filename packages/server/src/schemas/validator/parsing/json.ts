@@ -1,0 +1,74 @@
+import { parse } from 'lossless-json';
+import type { Path } from '../wording.ts';
+import { depthMax, duplicateKey, errorLineAt, lineAt, ParseError, tooDeep, type ParsedDocument } from './document.ts';
+
+export function parseJson(text: string): ParsedDocument {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    throw syntaxError(text);
+  }
+  // `JSON.parse` accepts duplicate keys and any depth, and the scan does not.
+  scan(text, () => false);
+  const lineOf = (wanted: Path): number | null => {
+    const offset = scan(text, (path) => path.length === wanted.length && path.every((step, i) => step === wanted[i]));
+    return offset === null ? null : lineAt(text, offset);
+  };
+  return { value, lineOf };
+}
+
+/** `JSON.parse` omits the position of some errors, so another parser finds it. */
+function syntaxError(text: string): ParseError {
+  if (text.trim() === '') return new ParseError('is empty, which is not valid JSON');
+  try {
+    parse(text, null, { parseNumber: Number, onDuplicateKey: () => undefined });
+  } catch (error) {
+    if (error instanceof RangeError) return tooDeep(null);
+    const [, detail, offset] = /^(.*) at position (\d+)$/s.exec((error as Error).message) ?? [];
+    if (detail !== undefined)
+      return new ParseError('is not valid JSON', { line: errorLineAt(text, Number(offset)), detail });
+  }
+  return new ParseError('is not valid JSON');
+}
+
+/** Returns the offset of the first place in valid JSON whose path is wanted. Throws at a duplicate key and at too great a depth. */
+function scan(text: string, isWanted: (path: Path) => boolean): number | null {
+  const path: (string | number)[] = [];
+  /** For each open object its keys so far, and null for an array. */
+  const open: (Set<string> | null)[] = [];
+  let startsMember = true;
+  for (let at = 0; at < text.length; at++) {
+    const character = text.charAt(at);
+    if (character <= ' ') continue;
+    const end = character === '"' ? endOfString(text, at) : at;
+    if (character === '}' || character === ']') {
+      open.pop();
+      path.pop();
+    } else if (startsMember) {
+      const keys = open.at(-1);
+      if (keys === null) path.push(Number(path.pop()) + 1);
+      else if (keys !== undefined) {
+        const key = JSON.parse(text.slice(at, end + 1)) as string;
+        if (keys.has(key)) throw duplicateKey(key, lineAt(text, at));
+        keys.add(key);
+        path[path.length - 1] = key;
+      }
+      if (isWanted(path)) return at;
+    }
+    const opens = character === '{' || character === '[';
+    if (opens) {
+      if (open.push(character === '{' ? new Set() : null) > depthMax) throw tooDeep(lineAt(text, at));
+      path.push(-1);
+    }
+    startsMember = opens || character === ',';
+    at = end;
+  }
+  return null;
+}
+
+function endOfString(text: string, start: number): number {
+  let at = start + 1;
+  while (text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
+  return at;
+}

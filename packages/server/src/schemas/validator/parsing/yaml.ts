@@ -1,0 +1,176 @@
+import { Composer, isAlias, isMap, isPair, isScalar, Lexer, Parser } from 'yaml';
+import type { Alias, CST, Pair, ParsedNode, Scalar } from 'yaml';
+import { quoted, type Path } from '../wording.ts';
+import { childOf, depthMax, duplicateKey, errorLineAt, isRecord, lineAt, ParseError, tooDeep } from './document.ts';
+import type { ParsedDocument } from './document.ts';
+
+/** The number of values that the aliases of one file may stand for. */
+const aliasedValuesMax = 1_000_000;
+
+const standardTag = 'tag:yaml.org,2002:';
+const typedTags: ReadonlySet<unknown> = new Set(['int', 'float', 'bool', 'null'].map((name) => standardTag + name));
+
+type ParsedPair = Pair<ParsedNode | null, ParsedNode | null>;
+
+/** Empty documents, such as the one after a trailing `---`, are skipped. A file without any other is one null. */
+export function parseYaml(text: string): ParsedDocument[] {
+  // The library accepts control characters, but the specification and most other parsers do not.
+  const control = text.search(/[^\P{Cc}\t\n\r\x7f-\x9f]/u);
+  if (control !== -1) throw new ParseError('has a control character', { line: lineAt(text, control) });
+  const converter = new Converter(text);
+  const documents: ParsedDocument[] = [];
+  // The library's check of keys takes quadratic time, so the converter does that.
+  const composer = new Composer({ uniqueKeys: false, resolveKnownTags: false });
+  for (const { contents, errors } of composer.compose(tokensOf(text), true, text.length)) {
+    const [error] = errors;
+    if (error !== undefined)
+      throw new ParseError('is not valid YAML', { line: errorLineAt(text, error.pos[0]), detail: error.message });
+    if (contents !== null && !isEmpty(contents)) documents.push(converter.document(contents));
+  }
+  return documents.length > 0 ? documents : [{ value: null, lineOf: () => null }];
+}
+
+/** Stops at deep nesting, before the library's recursion meets it. */
+function* tokensOf(text: string): Generator<CST.Token> {
+  const parser = new Parser();
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme);
+    // The stack also holds the document and a scalar.
+    if (parser.stack.length > depthMax + 2) throw tooDeep(lineAt(text, parser.offset));
+  }
+  yield* parser.end();
+}
+
+function isEmpty(node: ParsedNode): boolean {
+  return isScalar(node) && node.value === null && node.source === '' && node.tag === undefined;
+}
+
+interface Converted {
+  readonly value: unknown;
+  /** The number of values, and the levels of nesting, with all aliases expanded. */
+  readonly size: number;
+  readonly height: number;
+}
+
+/**
+ * Turns nodes into JSON-like values. An alias shares its anchor's value, so nothing is expanded. The library's own conversion searches
+ * all anchors for each alias, accepts cycles, and keeps no positions.
+ */
+class Converter {
+  readonly #text: string;
+  /** For each collection, where its members are in the text. */
+  readonly #offsets = new Map<unknown, Map<string | number, number>>();
+  /** The current document's anchors. `converted` is null while the anchor's node is being converted. */
+  readonly #anchors = new Map<string, { converted: Converted | null }>();
+  #aliasedValues = 0;
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  document(root: ParsedNode): ParsedDocument {
+    this.#anchors.clear();
+    const { value } = this.#convert(root);
+    const [start] = root.range;
+    const lineOf = (path: Path): number => {
+      let [parent, offset] = [value, start];
+      for (const step of path) {
+        offset = this.#offsets.get(parent)?.get(step) ?? offset;
+        parent = childOf(parent, step);
+      }
+      return lineAt(this.#text, offset);
+    };
+    return { value, lineOf };
+  }
+
+  #convert(node: ParsedNode | null): Converted {
+    if (node === null) return { value: null, size: 1, height: 0 };
+    if (isAlias(node)) return this.#alias(node);
+    const anchor: { converted: Converted | null } = { converted: null };
+    if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
+    if (isScalar(node)) anchor.converted = { value: this.#scalar(node), size: 1, height: 0 };
+    else anchor.converted = isMap(node) ? this.#mapping(node.items) : this.#sequence(node.items);
+    if (anchor.converted.height > depthMax) throw tooDeep(this.#line(node));
+    return anchor.converted;
+  }
+
+  #alias(node: Alias.Parsed): Converted {
+    const converted = this.#anchors.get(node.source)?.converted;
+    if (converted === undefined || converted === null) {
+      const message = converted === null ? 'has a cyclic alias' : 'has an alias without an anchor';
+      throw new ParseError(message, { line: this.#line(node), detail: quoted(node.source) });
+    }
+    this.#aliasedValues += converted.size;
+    if (this.#aliasedValues <= aliasedValuesMax) return converted;
+    const message = `has aliases that expand to more than ${aliasedValuesMax} values`;
+    throw new ParseError(message, { rule: 'limit', line: this.#line(node) });
+  }
+
+  /** A scalar of an application's tag, a timestamp or binary data is the string that was written. */
+  #scalar(node: Scalar.Parsed): unknown {
+    const { value, tag, source } = node;
+    if (value === null || typeof value === 'number' || typeof value === 'boolean') return value;
+    if (!typedTags.has(tag)) return source;
+    if (tag === `${standardTag}float` && /^[-+]?\d+$/.test(source)) return Number(source);
+    throw new ParseError('has a scalar that does not fit its tag', { line: this.#line(node), detail: quoted(source) });
+  }
+
+  /** The items are pairs in an `!!omap` of YAML 1.1. */
+  #sequence(items: readonly (ParsedNode | ParsedPair)[]): Converted {
+    const offsets = new Map<number, number>();
+    let [size, height] = [1, 1];
+    const value = items.map((item, index) => {
+      const converted = isPair(item) ? this.#mapping([item]) : this.#convert(item);
+      if (!isPair(item)) offsets.set(index, item.range[0]);
+      size += converted.size;
+      height = Math.max(height, converted.height + 1);
+      return converted.value;
+    });
+    if (offsets.size > 0) this.#offsets.set(value, offsets);
+    return { value, size, height };
+  }
+
+  #mapping(pairs: readonly ParsedPair[]): Converted {
+    // Without a prototype, `__proto__` is an ordinary key.
+    const value = Object.create(null) as Record<string, unknown>;
+    const offsets = new Map<string, number>();
+    let merged: readonly Record<string, unknown>[] | null = null;
+    let [size, height] = [1, 1];
+    for (const { key, value: node } of pairs) {
+      const name = this.#key(key);
+      const isMerge = name === '<<' && isScalar(key) && key.type === 'PLAIN' && key.tag !== `${standardTag}str`;
+      if (isMerge ? merged !== null : name in value) throw duplicateKey(name, this.#line(key));
+      const converted = this.#convert(node);
+      size += converted.size;
+      height = Math.max(height, converted.height + (isMerge ? 0 : 1));
+      if (isMerge) {
+        const sources: unknown[] = Array.isArray(converted.value) ? converted.value : [converted.value];
+        if (!sources.every(isRecord))
+          throw new ParseError('merges something other than a mapping', { line: this.#line(key) });
+        merged = sources;
+      } else {
+        value[name] = converted.value;
+        if (key !== null) offsets.set(name, key.range[0]);
+      }
+    }
+    for (const source of merged ?? []) {
+      for (const name of Object.keys(source).filter((each) => !(each in value))) {
+        value[name] = source[name];
+        offsets.set(name, this.#offsets.get(source)?.get(name) ?? 0);
+      }
+    }
+    if (offsets.size > 0) this.#offsets.set(value, offsets);
+    return { value, size, height };
+  }
+
+  /** A key such as `404` or `1.10` is the string that was written. */
+  #key(node: ParsedNode | null): string {
+    const { value, height } = this.#convert(node);
+    if (height > 0) throw new ParseError('has a mapping or a sequence as a key', { line: this.#line(node) });
+    return isScalar(node) ? node.source : String(value);
+  }
+
+  #line(node: ParsedNode | null): number {
+    return lineAt(this.#text, node?.range[0] ?? 0);
+  }
+}

@@ -1,0 +1,49 @@
+import type { Violation } from '@skerry/protocol';
+import type { Compilation } from './json-schema/compile.ts';
+import { findingsMax, findingsOf } from './json-schema/explain.ts';
+import type { ParsedDocument, ParseError } from './parsing/document.ts';
+import { pointerOf, printable } from './wording.ts';
+
+interface Subject {
+  /** The name of the schema. */
+  readonly name: string;
+  readonly secret: boolean;
+}
+
+export function parseViolation({ rule, line, message, detail }: ParseError, { name, secret }: Subject): Violation {
+  const quotation = detail === null || secret ? '' : `: ${printable(detail, 160)}`;
+  return { schema: name, path: '', line, rule, message: `the value ${message}${quotation}` };
+}
+
+/** In the order of their lines. In the path of a secret value, `*` replaces each property that the schema does not name. */
+export function schemaViolations(
+  compilation: Compilation,
+  documents: readonly ParsedDocument[],
+  { name, secret }: Subject,
+): Violation[] {
+  const whole = { schema: name, path: '', line: null };
+  if (compilation.kind === 'refused')
+    return [{ ...whole, rule: '$schema', message: `the schema cannot be used: ${compilation.problem}` }];
+  const { schema, propertyNames } = compilation;
+  const isShown = (step: string | number): boolean => !secret || typeof step === 'number' || propertyNames.has(step);
+  const violations: Violation[] = [];
+  try {
+    for (const { value, lineOf } of documents) {
+      if (violations.length >= findingsMax) break;
+      for (const { path, rule, text } of findingsOf(schema, value, secret)) {
+        const pointer = pointerOf(path.map((step) => (isShown(step) ? step : '*')));
+        violations.push({
+          schema: name,
+          path: pointer,
+          line: lineOf(path),
+          rule,
+          message: `${pointer || 'the value'} ${text}`,
+        });
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    return [{ ...whole, rule: 'limit', message: 'the value is too deeply nested or too large for this schema' }];
+  }
+  return violations.sort((a, b) => (a.line ?? 0) - (b.line ?? 0));
+}

@@ -1,0 +1,194 @@
+import { createHash } from 'node:crypto';
+import { formatOfKey, type Violation } from '@skerry/protocol';
+import type { ClientLimits } from '../../limits.ts';
+import type { WorkerOutcome, WorkerProcess } from '../../workers/worker-process.ts';
+import { WorkerQueue, type TaskOptions, type WorkerQueueOptions } from '../../workers/worker-queue.ts';
+import type { Candidate, Schema, Unavailable, ValidationOptions, Validator } from '../schema.ts';
+import type { CompileJob, CompileResult, JobValue, TimeLimits, ValidateJob, ValidateResult } from './jobs.ts';
+
+export type ValidationLimits = Pick<
+  ClientLimits,
+  'validationWorkMsMax' | 'validationParseMsMax' | 'validationMemoryBytesMax'
+>;
+
+/** This path leads to the compiled worker from the sources as well, which tests run. */
+const entry = new URL('../../../dist/schemas/validator/validation-worker.js', import.meta.url);
+
+/** The quick worker takes the values up to this size. A value that exceeds one of its time limits moves to the slow worker. */
+const quick = { valueBytesMax: 32 * 1_024, compileMs: 1_000, parseMs: 250, workMs: 100 };
+/** One job of the quick worker. */
+const batch = { countMax: 64, bytesMax: 64 * 1_024 };
+const queueLimits = { countMax: 8_192, bytesMax: 128 * 2 ** 20, waitMsMax: 30_000 };
+/** A worker enforces the time limits itself. It is killed if it has not responded this long after they have all passed. */
+const graceMs = 5_000;
+const timerMsMax = 2 ** 31 - 1;
+
+type Verdicts = readonly (readonly Violation[])[];
+
+interface Lane {
+  readonly queue: WorkerQueue;
+  readonly limits: TimeLimits;
+}
+
+/** Validates in two worker processes, which start on demand. Small values never wait for a large or slow one. */
+export class WorkerValidator implements Validator {
+  readonly #limits: ValidationLimits;
+  readonly #quick: Lane;
+  readonly #slow: Lane;
+
+  constructor(limits: ValidationLimits) {
+    const { validationWorkMsMax: workMs, validationParseMsMax: parseMs, validationMemoryBytesMax } = limits;
+    const options: WorkerQueueOptions = {
+      ...queueLimits,
+      name: 'validation worker',
+      memorySetting: 'clientLimits.validationMemoryBytesMax',
+      program: { entry, heapBytesMax: validationMemoryBytesMax, wasmBytesMax: null },
+    };
+    this.#limits = limits;
+    this.#slow = { queue: new WorkerQueue(options), limits: { compileMs: parseMs, parseMs, workMs } };
+    this.#quick = {
+      queue: new WorkerQueue(options),
+      limits: {
+        compileMs: Math.min(quick.compileMs, parseMs),
+        parseMs: Math.min(quick.parseMs, parseMs),
+        workMs: Math.min(quick.workMs, workMs),
+      },
+    };
+  }
+
+  async validate(
+    candidates: readonly Candidate[],
+    options: ValidationOptions,
+  ): Promise<{ readonly kind: 'done'; readonly violations: Verdicts } | Unavailable> {
+    // A call has one job at a time, which holds all of the call's values in memory.
+    const task = { ...options, bytes: candidates.reduce((sum, { value }) => sum + value.length, 0) };
+    const violations: (readonly Violation[])[] = [];
+    let needsSlowWorker = false;
+    for (let next = candidates[0]; next !== undefined; next = candidates[violations.length]) {
+      const small: Candidate[] = needsSlowWorker ? [] : quickBatch(candidates, violations.length);
+      if (small.length === 0) {
+        const verdict = await this.#validateSlowly(next, task);
+        if ('kind' in verdict) return verdict;
+        violations.push(verdict);
+        needsSlowWorker = false;
+        continue;
+      }
+      const outcome = await runIn(this.#quick, small, task);
+      if (outcome.kind === 'rejected') return unavailable(outcome);
+      if (outcome.kind === 'done') violations.push(...outcome.result.violations);
+      needsSlowWorker = outcome.kind !== 'done' || outcome.result.interruption?.kind === 'timedOut';
+    }
+    return { kind: 'done', violations };
+  }
+
+  async compile(
+    text: string,
+    options: ValidationOptions,
+  ): Promise<{ readonly kind: 'done'; readonly problem: string | null } | Unavailable> {
+    const job: CompileJob = { kind: 'compile', text, limitMs: this.#slow.limits.compileMs };
+    const outcome = await this.#slow.queue.run((worker) => worker.run<CompileResult>(job, job.limitMs + graceMs), {
+      ...options,
+      bytes: text.length,
+    });
+    if (outcome.kind === 'done')
+      return outcome.result.kind === 'done' ? outcome.result : { kind: 'done', problem: this.#tooSlow('compileMs') };
+    return isOutOfMemory(outcome) ? { kind: 'done', problem: this.#tooLarge('the schema') } : unavailable(outcome);
+  }
+
+  stop(): void {
+    this.#quick.queue.stop();
+    this.#slow.queue.stop();
+  }
+
+  async #validateSlowly(candidate: Candidate, task: TaskOptions): Promise<readonly Violation[] | Unavailable> {
+    const outcome = await runIn(this.#slow, [candidate], task);
+    const exceeded = (message: string, schema = candidate.schemas[0]?.name ?? ''): Violation[] => [
+      { schema, path: '', line: null, rule: 'limit', message },
+    ];
+    if (outcome.kind !== 'done')
+      return isOutOfMemory(outcome) ? exceeded(this.#tooLarge('the value')) : unavailable(outcome);
+    const { violations, interruption } = outcome.result;
+    if (interruption?.kind === 'timedOut') return exceeded(this.#tooSlow(interruption.limit), interruption.schema);
+    return violations[0] ?? unavailable({ kind: 'crashed', cause: 'it returned no verdict' });
+  }
+
+  #tooSlow(limit: keyof TimeLimits): string {
+    const took = `took more than ${this.#slow.limits[limit]} ms`;
+    if (limit === 'workMs')
+      return `checking the value ${took}; look for a pattern that backtracks, or raise clientLimits.validationWorkMsMax on the nodes`;
+    const work = limit === 'parseMs' ? 'parsing the value' : 'compiling the schema';
+    return `${work} ${took}; to allow more, raise clientLimits.validationParseMsMax on the nodes`;
+  }
+
+  #tooLarge(subject: string): string {
+    return `${subject} needs more than ${this.#limits.validationMemoryBytesMax} bytes of memory; to allow more, raise clientLimits.validationMemoryBytesMax on the nodes`;
+  }
+}
+
+/** The small values from `start` on that fit into one job. */
+function quickBatch(candidates: readonly Candidate[], start: number): Candidate[] {
+  const next = candidates.slice(start, start + batch.countMax);
+  let bytes = 0;
+  const end = next.findIndex(
+    ({ value }) => value.length > quick.valueBytesMax || (bytes += value.length) > batch.bytesMax,
+  );
+  return end === -1 ? next : next.slice(0, end);
+}
+
+/** If the worker lacks a schema of the first value, the job is repeated with that value's schemas, in the same turn. */
+function runIn(
+  { queue, limits }: Lane,
+  candidates: readonly Candidate[],
+  task: TaskOptions,
+): Promise<WorkerOutcome<ValidateResult>> {
+  const send = (worker: WorkerProcess, texts: ValidateJob['texts']): Promise<WorkerOutcome<ValidateResult>> => {
+    const job: ValidateJob = { kind: 'validate', values: candidates.map(jobValueOf), texts, limits };
+    return worker.run(
+      job,
+      Math.min(texts.size * limits.compileMs + limits.parseMs + limits.workMs + graceMs, timerMsMax),
+    );
+  };
+  return queue.run(async (worker) => {
+    const outcome = await send(worker, new Map());
+    if (outcome.kind !== 'done') return outcome;
+    const { violations, interruption } = outcome.result;
+    if (violations.length > 0 || interruption?.kind !== 'missingSchema') return outcome;
+    const schemas = candidates[0]?.schemas ?? [];
+    return send(worker, new Map(schemas.flatMap((each) => (each.schema === null ? [] : [[idOf(each), each.schema]]))));
+  }, task);
+}
+
+function jobValueOf({ key, value, schemas, secret }: Candidate): JobValue {
+  const checks = schemas.map((each) => ({
+    name: each.name,
+    format: each.format ?? formatOfKey(key),
+    schemaId: each.schema === null ? null : idOf(each),
+  }));
+  return { bytes: value, checks, secret: secret || schemas.some((each) => each.secret) };
+}
+
+const ids = new WeakMap<Schema, string>();
+
+function idOf(schema: Schema): string {
+  const id =
+    ids.get(schema) ??
+    createHash('sha256')
+      .update(schema.schema ?? '', 'utf16le')
+      .digest('base64');
+  ids.set(schema, id);
+  return id;
+}
+
+type Failure = Exclude<WorkerOutcome<never>, { kind: 'done' }>;
+
+/** V8 aborts at its heap limit. A worker that ended in another way, such as by SIGTERM, says nothing about its job. */
+function isOutOfMemory(outcome: Failure): boolean {
+  return outcome.kind === 'crashed' && /^exit with (?:SIGABRT|SIGTRAP|SIGILL|134)$/.test(outcome.cause);
+}
+
+function unavailable(outcome: Failure): Unavailable {
+  if (outcome.kind === 'rejected')
+    return { kind: 'error', code: outcome.code === 'STOPPING' ? 'STOPPING' : 'OVERLOADED', detail: outcome.detail };
+  const cause = outcome.kind === 'crashed' ? outcome.cause : 'it did not respond';
+  return { kind: 'error', code: 'OVERLOADED', detail: `the validation worker failed (${cause}); retry later` };
+}
