@@ -14,7 +14,7 @@ const depth = 3;
 /** The layouts as they were when this file was generated. */
 export const generatedShapes: Readonly<Record<string, string>> = {
   Get: '0 key consistent r?',
-  Set: '1 key value consistent w? lease? message+',
+  Set: '1 key value consistent w? lease? message+ skipSchema+',
   WriteId: '- client sequence answeredBelow retry',
   KeyAnswer: '0 valid timeout value version outcome? receipt? ticket? view? behind? replicatedTo+ stalenessMs+',
 };
@@ -53,11 +53,13 @@ const consistentOfSet = fieldAt(hotLayouts.Set, 2);
 const wOfSet = fieldAt(hotLayouts.Set, 3);
 const leaseOfSet = fieldAt(hotLayouts.Set, 4);
 const messageOfSet = fieldAt(hotLayouts.Set, 5);
+const skipSchemaOfSet = fieldAt(hotLayouts.Set, 6);
 
 export function writeSet(writer: ByteWriter, given: object): void {
   const value = given as Fields;
   let count = 6;
   if (value['message'] !== undefined) count = 7;
+  if (value['skipSchema'] !== undefined) count = 8;
   writeArrayHead(writer, count);
   writeWire(writer, 1);
   writeWire(writer, value['key'] === undefined ? null : keyOfSet.write(value['key']));
@@ -67,16 +69,19 @@ export function writeSet(writer: ByteWriter, given: object): void {
   writeWire(writer, value['lease'] === undefined ? null : leaseOfSet.write(value['lease']));
   if (count === 6) return;
   writeWire(writer, value['message'] === undefined ? null : messageOfSet.write(value['message']));
+  if (count === 7) return;
+  writeWire(writer, value['skipSchema'] === undefined ? null : skipSchemaOfSet.write(value['skipSchema']));
 }
 
 export function readSet(reader: WireReader, count: number): object | null {
-  if (count < 5 || count > 6) return null;
+  if (count < 5 || count > 7) return null;
   const key = reader.value(depth);
   const value = reader.value(depth);
   const consistent = reader.value(depth);
   const w = reader.value(depth);
   const lease = reader.value(depth);
   const message = count <= 5 ? null : reader.value(depth);
+  const skipSchema = count <= 6 ? null : reader.value(depth);
   const read: Fields = {
     kind: 'set',
     key: keyOfSet.read(key),
@@ -86,6 +91,7 @@ export function readSet(reader: WireReader, count: number): object | null {
   if (w !== null) read['w'] = wOfSet.read(w);
   if (lease !== null) read['lease'] = leaseOfSet.read(lease);
   if (message !== null) read['message'] = messageOfSet.read(message);
+  if (skipSchema !== null) read['skipSchema'] = skipSchemaOfSet.read(skipSchema);
   return read;
 }
 
