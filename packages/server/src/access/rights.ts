@@ -32,7 +32,7 @@ export class Rights {
   readonly #includesRecords: boolean;
   #withRecords: Rights | null = null;
 
-  constructor(rules: readonly AccessRule[], { includesRecords = false } = {}) {
+  constructor(rules: readonly AccessRule[], { includesRecords = false }: { readonly includesRecords?: boolean } = {}) {
     this.rules = rules;
     this.#includesRecords = includesRecords;
     const of = (action: AccessAction): readonly string[] =>
