@@ -5,7 +5,7 @@ import { measureFlames } from './experiments/flame.ts';
 import { measurePaging, pagingReport } from './experiments/paging.ts';
 import { measureRamp, withFiveNodes, type Ramp } from './experiments/ramp.ts';
 import { repositoryRoot } from './lib/programs.ts';
-import { historyLine, measureHistory } from './experiments/history.ts';
+import { measureOverhead, overheadLine, type Feature } from './experiments/overhead.ts';
 import { measureSecure } from './experiments/secure.ts';
 import { measureStarts } from './experiments/start.ts';
 import { figuresOf } from './figures.ts';
@@ -132,12 +132,12 @@ export async function start({ nodes, rounds, seconds }: Flags, { folder, say }: 
   return reports.startReport(starts);
 }
 
-export async function history(flags: Flags, { folder, say }: ModeContext): Promise<Results> {
-  const cost = await measureHistory(flags, { directory: repositoryRoot, folder, say });
+export async function overhead(feature: Feature, flags: Flags, { folder, say }: ModeContext): Promise<Results> {
+  const cost = await measureOverhead(feature, flags, { directory: repositoryRoot, folder, say });
   return {
-    name: 'history',
-    title: 'Overhead of history',
-    page: historyLine(cost),
+    name: feature,
+    title: `Overhead of ${feature}`,
+    page: overheadLine(feature, cost),
     plots: {},
     isTimed: true,
     data: { cost },

@@ -6,7 +6,7 @@ import {
   election,
   flames,
   fleet,
-  history,
+  overhead,
   matrix,
   paging,
   quick,
@@ -40,7 +40,8 @@ export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerat
   else if (flags.experiment === 'flame') for (const name of flags.workloads) yield await flames(flags, context, name);
   else if (flags.experiment === 'start') yield await start(flags, context);
   else if (flags.experiment === 'secure') yield await secure(flags, context);
-  else if (flags.experiment === 'history') yield await history(flags, context);
+  else if (flags.experiment === 'history' || flags.experiment === 'schemas')
+    yield await overhead(flags.experiment, flags, context);
   else if (flags.experiment === 'scaling') yield scaling(context);
   else if (flags.quick) yield* quick(flags, context);
   else yield await matrix(flags, context, { name: `loads-${flags.nodes}-nodes` });

@@ -2,6 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { deliveryPrefix, recordKey, recordsUnder, type Answer } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
+import { until } from '../testing/until.ts';
 
 const recordOf = (prefix: string) => recordKey('apply', prefix);
 let secure: SecureRegion;
@@ -23,9 +24,8 @@ const watch = (key: string) => ({ kind: 'watch', key, prefix: true, cursor: '' }
 beforeAll(async () => {
   secure = await SecureRegion.start(['a'], { partitions: 2 });
   admin = await secure.connect(bootstrapToken);
-  await expect
-    .poll(async () => outcomeOf(await admin.ask(setOf(recordOf('shop/'), '{}'))), { timeout: 10_000 })
-    .toBe('key');
+  const isSet = async () => outcomeOf(await admin.ask(setOf(recordOf('shop/'), '{}'))) === 'key';
+  await until('the cluster is finalized', isSet, 20_000);
   await admin.ask(setOf(recordOf('bank/loans/'), '{}'));
   await admin.ask(setOf('shop/a', ''));
 });

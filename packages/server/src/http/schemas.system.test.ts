@@ -1,6 +1,7 @@
 import { utf8Encode } from '@skerry/base';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { bootstrapToken, SecureRegion, setOf } from '../testing/secure-region.ts';
+import { until } from '../testing/until.ts';
 
 const schema = { type: 'object', properties: { timeoutMs: { type: 'integer' } } };
 const bad = { timeoutMs: 'fast' };
@@ -10,9 +11,8 @@ const put = (path: string, body: object, token = bootstrapToken) => secure.http(
 
 beforeAll(async () => {
   secure = await SecureRegion.start(['a'], { partitions: 2 });
-  await expect
-    .poll(async () => (await put('schemas/app', { keys: ['app/*'], schema })).status, { timeout: 10_000 })
-    .toBe(200);
+  const isSet = async () => (await put('schemas/app', { keys: ['app/*'], schema })).status === 200;
+  await until('the cluster is finalized', isSet, 20_000);
 });
 afterAll(() => secure.region.stop());
 

@@ -45,6 +45,10 @@ class State<T> {
 export class KeyPatterns<T> {
   readonly #start = new State<T>(null);
   #step = 0;
+  /** The states before and after a character. A match reuses both lists, because every write runs one. */
+  #states: State<T>[] = [];
+  #following: State<T>[] = [];
+  #count = 0;
 
   add(pattern: string, value: T): void {
     let state = this.#start;
@@ -62,30 +66,40 @@ export class KeyPatterns<T> {
 
   /** The values of the patterns that match, each once. */
   match(key: string): readonly T[] {
-    let states: State<T>[] = [];
-    this.#step++;
-    this.#enter(this.#start, states);
-    for (let at = 0; at < key.length && states.length > 0; at++) {
+    this.#beginStep();
+    this.#enter(this.#start);
+    for (let at = 0; at < key.length && this.#count > 0; at++) {
       const unit = key.charCodeAt(at);
-      const following: State<T>[] = [];
-      this.#step++;
-      for (const state of states) {
-        if (state.wildcard === '**' || (state.wildcard === '*' && unit !== slash)) this.#enter(state, following);
-        this.#enter(state.next.get(unit) ?? null, following);
+      const count = this.#beginStep();
+      for (let index = 0; index < count; index++) {
+        const state = this.#states[index] as State<T>;
+        if (state.wildcard === '**' || (state.wildcard === '*' && unit !== slash)) this.#enter(state);
+        this.#enter(state.next.get(unit) ?? null);
       }
-      states = following;
     }
+    const states = this.#following.slice(0, this.#count);
     if (states.every(({ values }) => values.length === 0)) return [];
     if (exemptPrefixes.some((prefix) => key.startsWith(prefix))) return [];
     return [...new Set(states.flatMap(({ values }) => values))];
   }
 
+  /** Returns the number of states that the previous step entered. */
+  #beginStep(): number {
+    const count = this.#count;
+    const entered = this.#following;
+    this.#following = this.#states;
+    this.#states = entered;
+    this.#count = 0;
+    this.#step++;
+    return count;
+  }
+
   /** A wildcard can match nothing, so the states behind wildcards are entered too. */
-  #enter(state: State<T> | null, states: State<T>[]): void {
+  #enter(state: State<T> | null): void {
     if (state === null || state.step === this.#step) return;
     state.step = this.#step;
-    states.push(state);
-    this.#enter(state.afterStar, states);
-    this.#enter(state.afterDoubleStar, states);
+    this.#following[this.#count++] = state;
+    if (state.afterStar !== null) this.#enter(state.afterStar);
+    if (state.afterDoubleStar !== null) this.#enter(state.afterDoubleStar);
   }
 }

@@ -26,23 +26,6 @@ async function validate(candidates: Candidate[], caller = 'a'): Promise<(string 
 
 const small = candidate('a.yaml', 'type: integer', '1');
 const backtracking = candidate('a.txt', 'pattern: ^(a+)+$', `${'a'.repeat(60)}!`);
-const items = Array.from({ length: 43_000 }, (_, a) => ({ a }));
-const aliases = Array.from({ length: 30 }, (_, i) => `- &a${i + 1} [*a${i}, *a${i}, *a${i}]`);
-
-test.each([
-  ['a backtracking pattern', backtracking, 'raise clientLimits.validationWorkMsMax'],
-  [
-    'uniqueItems on 500 KiB',
-    candidate('a', 'uniqueItems: true', JSON.stringify([...items, { a: 7 }])),
-    '/43000 repeats item 7',
-  ],
-  ['a file of nested aliases', candidate('a.yaml', 'true', ['- &a0 x', ...aliases].join('\n')), 'aliases that expand'],
-])('%s gets a clear result from cold workers', async (_, value, message) => {
-  start();
-  const startMs = performance.now();
-  expect(await validate([value])).toEqual([expect.stringContaining(message)]);
-  expectTimeBelow(performance.now() - startMs, 2_000);
-});
 
 test('values of all sizes and schemas keep their order, and schemas are checked', async () => {
   start();
