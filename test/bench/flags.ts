@@ -35,7 +35,7 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --experiment secure   measure the overhead of TLS and access rules by alternating between two regions, --rounds times;
                         accepts --in-flight and --value
   --experiment history  measure the overhead of history by alternating between two regions, --rounds times
-  --experiment schemas  the same for 1,000 schemas, none of which applies to the written keys
+  --experiment schemas  measure the overhead of 1,000 schemas for writes of other keys, in one region, --rounds times
   --experiment scaling  measure the throughput of 3, 6 and 12 nodes in the simulator
   --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks, which
                         accepts only runs of committed code

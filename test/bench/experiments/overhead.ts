@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { skerrySystem } from '../clusters/skerry.ts';
 import type { Flags } from '../flags.ts';
@@ -10,6 +9,7 @@ import { ratioByPairs, spreadOf } from '../lib/statistics.ts';
 /** The share of the consistent sets per second that must remain with each feature. */
 const keptMin = { history: 0.85, schemas: 0.95 };
 const schemaCount = 1_000;
+const schemasInFlight = 50;
 
 export type Feature = keyof typeof keptMin;
 export type Overhead = Readonly<Record<'off' | 'on', readonly Measurement[]>>;
@@ -21,37 +21,20 @@ interface Context {
   readonly say: (line: string) => void;
 }
 
-/** Two regions, one of them with the feature, take the same load in turns. A long `--prime` fills the history, so that it is trimmed too. */
-export async function measureOverhead(
-  feature: Feature,
-  flags: Flags,
-  { directory, folder, say }: Context,
-): Promise<Overhead> {
+export function measureOverhead(feature: Feature, flags: Flags, context: Context): Promise<Overhead> {
+  return feature === 'history' ? measureHistory(flags, context) : measureSchemas(flags, context);
+}
+
+/** Two regions, one of them with history, take the same load in turns. A long `--prime` fills the history, so that it is trimmed too. */
+async function measureHistory(flags: Flags, { directory, folder, say }: Context): Promise<Overhead> {
   const running: MeasuredSystem[] = [];
   try {
     for (const id of ['off', 'on']) {
-      const settings = feature === 'history' ? { history: id === 'on' } : {};
-      const plain = {
-        ...skerrySystem(id, directory, { partitions: flags.partitions, settings }),
-        label: `With ${feature} ${id}`,
-      };
-      const system = feature === 'schemas' && id === 'on' ? withSchemas(plain) : plain;
-      const options = { nodes: flags.nodes, folder, profileFolder: flags.profile, connections: 1, quietMsMax: 2_000 };
-      running.push(await MeasuredSystem.start(system, options));
+      const system = skerrySystem(id, directory, { partitions: flags.partitions, settings: { history: id === 'on' } });
+      running.push(await start({ ...system, label: `History ${id}` }, flags, folder));
     }
-    const run: Run = {
-      workload: 'set',
-      kind: 'closed',
-      distribution: 'uniform',
-      keys: flags.keys[0] ?? 10_000,
-      valueBytes: flags.valueBytes[0] ?? 256,
-      inFlight: flags.inFlight[0] ?? 256,
-      warmUpMs: flags.warmUpSeconds * 1_000,
-      measureMs: flags.seconds * 1_000,
-      seed: 1,
-    };
-    await interleaved(running, { ...run, measureMs: flags.primeSeconds * 1_000 }, { rounds: 1, say });
-    const measured = await interleaved(running, run, { rounds: flags.rounds, say });
+    await interleaved(running, runOf(flags, flags.primeSeconds), { rounds: 1, say });
+    const measured = await interleaved(running, runOf(flags, flags.seconds), { rounds: flags.rounds, say });
     const roundsOf = (id: string): readonly Measurement[] => measured.find(({ system }) => system === id)?.rounds ?? [];
     return { off: roundsOf('off'), on: roundsOf('on') };
   } finally {
@@ -59,31 +42,69 @@ export async function measureOverhead(
   }
 }
 
-/** No pattern matches a key of the load, but those that start with a wildcard keep the match going to its last character. */
-function withSchemas(system: SystemUnderTest): SystemUnderTest {
-  const start: SystemUnderTest['start'] = async (options) => {
-    const cluster = await system.start(options);
-    const url = String(cluster.target.endpoints[0]).replace('ws:', 'http:');
-    const isFinalized = async (): Promise<boolean> => (await setSchema(url, 0)) !== 503;
-    for (let waits = 0; waits < 100 && !(await isFinalized()); waits++) await pause(100);
-    for (let at = 0; at < schemaCount; at++) {
-      const status = await setSchema(url, at);
-      if (status !== 200) throw new Error(`setting schema ${at} failed with status ${status}`);
-    }
+/**
+ * One region takes the load with and without schemas in turns, because two regions of the same build differ by more than the target allows.
+ * The order reverses each round.
+ */
+async function measureSchemas(flags: Flags, { directory, folder, say }: Context): Promise<Overhead> {
+  const plain = skerrySystem('skerry', directory, { partitions: flags.partitions });
+  let url = '';
+  const startAndLocate: SystemUnderTest['start'] = async (options) => {
+    const cluster = await plain.start(options);
+    url = String(cluster.target.endpoints[0]).replace('ws:', 'http:');
     return cluster;
   };
-  return { ...system, start };
+  const system = await start({ ...plain, start: startAndLocate }, flags, folder);
+  try {
+    await interleaved([system], runOf(flags, flags.primeSeconds), { rounds: 1, say });
+    const measured: Record<'off' | 'on', Measurement[]> = { off: [], on: [] };
+    let state: 'off' | 'on' = 'off';
+    for (let turn = 0; turn < 2 * flags.rounds; turn++) {
+      if (turn % 2 === 1) {
+        state = state === 'on' ? 'off' : 'on';
+        await changeSchemas(url, state === 'on' ? 'PUT' : 'DELETE');
+        say(`Schemas are ${state}`);
+      }
+      const [series] = await interleaved([system], runOf(flags, flags.seconds), { rounds: 1, say });
+      measured[state].push(...(series?.rounds ?? []));
+    }
+    return measured;
+  } finally {
+    await system.stop();
+  }
 }
 
-async function setSchema(url: string, at: number): Promise<number> {
-  const pattern = [`service-${at}/*/app.yaml`, `k1/${at}/**`, `*/service-${at}.json`, `**.${at}.json`][at % 4];
-  const response = await fetch(`${url}/v1/schemas/s${at}?allowExisting=true`, {
-    method: 'PUT',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ keys: [pattern], schema: { type: 'object', required: [`field${at}`] } }),
-  });
-  await response.arrayBuffer();
-  return response.status;
+/** No pattern matches a key of the load, but those that start with a wildcard keep the match going to its last character. */
+async function changeSchemas(url: string, method: 'PUT' | 'DELETE'): Promise<void> {
+  const change = async (at: number): Promise<void> => {
+    const pattern = [`service-${at}/*/app.yaml`, `k1/${at}/**`, `*/service-${at}.json`, `**.${at}.json`][at % 4];
+    const content = { headers: { 'content-type': 'application/json' }, body: JSON.stringify({ keys: [pattern] }) };
+    const response = await (method === 'PUT'
+      ? fetch(`${url}/v1/schemas/s${at}?allowExisting=true`, { method, ...content })
+      : fetch(`${url}/v1/schemas/s${at}`, { method }));
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} of schema ${at} failed: ${text}`);
+  };
+  for (let first = 0; first < schemaCount; first += schemasInFlight)
+    await Promise.all(Array.from({ length: schemasInFlight }, (_, at) => change(first + at)));
+}
+
+function start(system: SystemUnderTest, { nodes, profile }: Flags, folder: string): Promise<MeasuredSystem> {
+  return MeasuredSystem.start(system, { nodes, folder, profileFolder: profile, connections: 1, quietMsMax: 2_000 });
+}
+
+function runOf(flags: Flags, seconds: number): Run {
+  return {
+    workload: 'set',
+    kind: 'closed',
+    distribution: 'uniform',
+    keys: flags.keys[0] ?? 10_000,
+    valueBytes: flags.valueBytes[0] ?? 256,
+    inFlight: flags.inFlight[0] ?? 256,
+    warmUpMs: flags.warmUpSeconds * 1_000,
+    measureMs: seconds * 1_000,
+    seed: 1,
+  };
 }
 
 export function overheadLine(feature: Feature, { off, on }: Overhead): string {
