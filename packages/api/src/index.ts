@@ -22,6 +22,7 @@ export * from './shared-lists.ts';
 export * from './lock-regions.ts';
 export * from './rollback.ts';
 export * from './validation.ts';
+export { skippingSchemas } from './skip-schemas.ts';
 export * from './delivery-keys.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {

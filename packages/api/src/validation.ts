@@ -1,5 +1,3 @@
-import type { ControlOperation, Operation } from './operations.ts';
-
 /** How the value of a key with a schema is parsed. */
 export const valueFormats = ['json', 'yaml', 'toml', 'text'] as const;
 export type ValueFormat = (typeof valueFormats)[number];
@@ -52,11 +50,4 @@ export const validateEntriesMax = 256;
 /** For example `shop/app.yaml, line 1: /timeoutMs must be an integer (schema "app")`. */
 export function violationText(key: string, { schema, line, message }: Violation): string {
   return `${key}${line === null ? '' : `, line ${line}`}: ${message} (schema "${schema}")`;
-}
-
-/** Marks an operation that writes values as exempt from schemas, and returns any other one unchanged. */
-export function skippingSchemas<O extends Operation | ControlOperation>(operation: O): O {
-  const { kind } = operation;
-  const writesValues = kind === 'set' || kind === 'swap' || kind === 'txn' || kind === 'update';
-  return writesValues ? { ...operation, skipSchema: true } : operation;
 }

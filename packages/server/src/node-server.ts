@@ -46,8 +46,6 @@ import { isOpen } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
 import { OpenRequests } from './requests.ts';
 import { SchemaStage } from './schemas/schema-stage.ts';
-import { Schemas } from './schemas/schemas.ts';
-import { WorkerValidator } from './schemas/validator/worker-validator.ts';
 import type { Caller } from './access/table.ts';
 import type { Facts } from './admin/news.ts';
 
@@ -61,7 +59,6 @@ export class NodeServer {
   readonly #parts: NodeServerParts;
   readonly #requests: OpenRequests;
   readonly access: NodeAccess;
-  readonly #schemas: Schemas;
   readonly origins: Origins;
   readonly maintenance: Maintenance;
   readonly #gateway: ClientGateway;
@@ -97,8 +94,7 @@ export class NodeServer {
       certificates === null ? null : { certificates, callers };
     this.#node = nodeId(config.node);
     this.access = new NodeAccess(config, log, () => this.#replica?.clusterVersion === currentRelease);
-    this.#schemas = new Schemas(this.access.schemas, new WorkerValidator(config.clientLimits));
-    const schemas = new SchemaStage(this.#schemas, regionId(config.region));
+    const schemas = new SchemaStage(this.access.schemas, regionId(config.region));
     const callerOf = (token: string | null): Caller => this.access.table.callerOf(token);
     this.#requests = new OpenRequests(
       {
@@ -141,7 +137,6 @@ export class NodeServer {
     };
     this.#http = new HttpApi({
       ...forApis,
-      schemas: this.#schemas,
       version,
       tls: tls(config.tlsClients ? 'required' : 'none'),
       region: config.region,
@@ -424,7 +419,6 @@ export class NodeServer {
     clearInterval(this.#reporter);
     this.#parts.certificates?.stop();
     this.access.stop();
-    this.#schemas.validator.stop();
     this.#peerListener?.close();
     this.#bootstrapCheck?.stop();
   }

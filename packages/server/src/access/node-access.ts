@@ -4,6 +4,8 @@ import type { Logger } from 'pino';
 import type { ServerConfig } from '../config.ts';
 import type { OpenRequests } from '../requests.ts';
 import { SchemaTable } from '../schemas/schema-table.ts';
+import { Schemas } from '../schemas/schemas.ts';
+import { WorkerValidator } from '../schemas/validator/worker-validator.ts';
 import { Audit } from './audit.ts';
 import { tokenOf } from './callers.ts';
 import { RulesFeed } from './feed.ts';
@@ -13,7 +15,10 @@ import type { RequestAccess } from './guard.ts';
 import { AccessTable, type Caller } from './table.ts';
 import { settingWarnings } from './warnings.ts';
 
-type AccessSettings = Pick<ServerConfig, 'bootstrapToken' | 'secure' | 'auditPrefixes' | 'openRequestsPerSecond'>;
+type AccessSettings = Pick<
+  ServerConfig,
+  'bootstrapToken' | 'secure' | 'auditPrefixes' | 'openRequestsPerSecond' | 'clientLimits'
+>;
 
 /** Rules that are on this node's disk are there long before. */
 const keptAfterMs = 2_000;
@@ -21,7 +26,7 @@ const keptAfterMs = 2_000;
 /** The access rules and schemas that one node enforces, from its settings and from the store. */
 export class NodeAccess implements RequestAccess {
   readonly table: AccessTable;
-  readonly schemas: SchemaTable = new SchemaTable();
+  readonly schemas: Schemas;
   readonly audit: Audit;
   readonly isFinalized: () => boolean;
   #log: Logger;
@@ -33,6 +38,7 @@ export class NodeAccess implements RequestAccess {
   constructor(config: AccessSettings, log: Logger, isFinalized: () => boolean) {
     this.isFinalized = isFinalized;
     this.table = new AccessTable({ ...ofSettings(config), always: config.secure, nowMs: this.nowMs });
+    this.schemas = new Schemas(new SchemaTable(), new WorkerValidator(config.clientLimits));
     this.audit = new Audit(log, config.auditPrefixes);
     this.#log = log;
     this.warn(settingWarnings(config));
@@ -64,7 +70,7 @@ export class NodeAccess implements RequestAccess {
   }
 
   #apply(changes: readonly RuleChange[]): void {
-    this.schemas.apply(changes.filter(({ key }) => isSchemaKey(key)));
+    this.schemas.table.apply(changes.filter(({ key }) => isSchemaKey(key)));
     this.table.apply(changes.filter(({ key }) => !isSchemaKey(key)));
   }
 
@@ -79,6 +85,7 @@ export class NodeAccess implements RequestAccess {
 
   stop(): void {
     this.#feed?.stop();
+    this.schemas.validator.stop();
   }
 
   callerOf(headers: IncomingHttpHeaders): Caller {

@@ -15,7 +15,6 @@ import type { ClientLimits } from '../limits.ts';
 import { Origins } from '../origins.ts';
 import { pollUntil, untilDrained } from '../poll.ts';
 import { pathOf } from '../request-path.ts';
-import type { Schemas } from '../schemas/schemas.ts';
 import { addAccessRoutes } from './access-routes.ts';
 import { makeApp } from './app.ts';
 import { Asking, type AskingOptions } from './asking.ts';
@@ -44,8 +43,6 @@ export interface HttpApiOptions extends AskingOptions {
   readonly origins?: Origins;
   /** Default: everybody may do all. */
   readonly access?: NodeAccess;
-  /** Without it and `access`, there are no routes for schemas. */
-  readonly schemas?: Schemas;
   readonly log: Logger;
   readonly countError: (code: HttpError['problem']['code']) => void;
 }
@@ -69,7 +66,7 @@ export class HttpApi {
   #refusal: readonly [ErrorCode, string] = stopping;
 
   constructor(options: HttpApiOptions) {
-    const { region, limits, countRequest, access, schemas, valueBytesMax } = options;
+    const { region, limits, countRequest, access, valueBytesMax } = options;
     const asking = new Asking(options);
     this.#region = region;
     this.#countError = options.countError;
@@ -94,9 +91,10 @@ export class HttpApi {
     this.app.post('/v1/txn', { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) =>
       runTransaction(asking, reply),
     );
-    if (access !== undefined) addAccessRoutes(this.app, asking, access);
-    if (access !== undefined && schemas !== undefined)
-      new SchemaRoutes({ ...limits, asking, access, schemas, valueBytesMax }).addTo(this.app);
+    if (access !== undefined) {
+      addAccessRoutes(this.app, asking, access);
+      new SchemaRoutes({ ...limits, asking, access, schemas: access.schemas, valueBytesMax }).addTo(this.app);
+    }
     const document = openApiDocument({ version: options.version });
     this.app.get('/openapi.json', async () => document);
     this.app.get('/v1/watch', (request, reply) => {
