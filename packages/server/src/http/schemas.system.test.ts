@@ -53,12 +53,12 @@ it('stored violations keep a schema from being set unless they are allowed, and 
   await put('schemas/old?allowExisting=true', body);
   const violating = async (token: string) => {
     const found: string[] = [];
-    for (let after: unknown = ''; after !== null;) {
-      const page = await secure.http(`GET /v1/violations?schema=old&after=${encodeURIComponent(String(after))}`, {
+    for (let after: string | null = ''; after !== null;) {
+      const page = await secure.http(`GET /v1/violations?schema=old&after=${encodeURIComponent(after)}`, {
         token,
       });
       found.push(...(page.body['violations'] as { key: string }[]).map(({ key }) => key));
-      after = page.body['next'];
+      after = page.body['next'] as string | null;
     }
     return found;
   };
