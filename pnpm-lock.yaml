@@ -15,6 +15,9 @@ catalogs:
     '@nats-io/transport-node':
       specifier: ^3.4.0
       version: 3.4.0
+    '@noble/hashes':
+      specifier: ^2.0.1
+      version: 2.5.1
     '@peculiar/x509':
       specifier: ^3.1.0
       version: 3.1.0
@@ -193,6 +196,9 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../client
+      '@skerry/delivery':
+        specifier: workspace:*
+        version: link:../delivery
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../protocol
@@ -266,6 +272,9 @@ importers:
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt
+      '@skerry/delivery':
+        specifier: workspace:*
+        version: link:../delivery
       '@skerry/recipes':
         specifier: workspace:*
         version: link:../recipes
@@ -312,6 +321,21 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../base
+
+  packages/delivery:
+    dependencies:
+      '@noble/hashes':
+        specifier: 'catalog:'
+        version: 2.5.1
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../base
+      '@skerry/client':
+        specifier: workspace:*
+        version: link:../client
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../protocol
 
   packages/etcd:
     dependencies:
@@ -813,6 +837,10 @@ packages:
   '@nats-io/transport-node@3.4.0':
     resolution: {integrity: sha512-hH7u7ejIBTFEJIZ8rIcMrHJI6wl+HhpO5sVFs1+ppmXa8RuB2+Lh1+UwTzZ5xTNNm1TKcRkYy+2qCV56qp8RxA==}
     engines: {node: '>= 18.0.0'}
+
+  '@noble/hashes@2.5.1':
+    resolution: {integrity: sha512-mhnBGOEFngMqupzVZ3fN0kiDrb5SMM9mXnG3FE4FlUSR+wRlaUr1P5GGvTc7aaiZfW5ZtDwPMILuy7IyNpIE4g==}
+    engines: {node: '>= 20.19.0'}
 
   '@opentelemetry/api@1.10.0':
     resolution: {integrity: sha512-lMkyes8iHrG+mk6WH7X70MdCLI2RS0FwNBY1PyQ8UemaijE2m5mv5A0Niy3HtbYTFrgkUEQjFMXmSAk2hQDuPQ==}
@@ -2400,6 +2428,8 @@ snapshots:
       '@nats-io/nats-core': 3.4.0
       '@nats-io/nkeys': 2.0.3
       '@nats-io/nuid': 3.0.0
+
+  '@noble/hashes@2.5.1': {}
 
   '@opentelemetry/api@1.10.0': {}
 

@@ -9,6 +9,7 @@ catalog:
   '@automerge/automerge': ^3.5.0
   '@nats-io/jetstream': ^3.4.0
   '@nats-io/transport-node': ^3.4.0
+  '@noble/hashes': ^2.0.1
   '@peculiar/x509': ^3.1.0
   '@types/node': ^20.9.5
   '@types/ws': ^8.18.2

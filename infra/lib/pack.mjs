@@ -9,7 +9,7 @@ export async function pack() {
   const folder = join(dist, 'packages');
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  const packages = [layOutProgram(), ...['client', 'recipes', 'config'].map((name) => join(dist, name))];
+  const packages = [layOutProgram(), ...['client', 'recipes', 'config', 'delivery'].map((name) => join(dist, name))];
   return run('npm', ['pack', '--silent', '--pack-destination', folder, ...packages]);
 }
 

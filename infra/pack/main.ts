@@ -11,7 +11,7 @@ const dist = join(repository, 'dist');
 // The package `skerry` is the repository itself, with `dist/skerry` and `dist/library`: so it can be installed from a git URL.
 const bundled = new BundledPackages();
 await bundleCode(repository, join(dist, 'library'), {
-  names: ['client', 'recipes', 'config'],
+  names: ['client', 'recipes', 'config', 'delivery'],
   apart: [],
   forBrowsers: true,
   bundled,
@@ -26,6 +26,7 @@ const client = '@skerry/client';
 await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional: ['@automerge/automerge'] });
 await bundleLibrary(repository, { name: 'recipes', forBrowsers: false, peers: [client], optional: [] });
 await bundleLibrary(repository, { name: 'config', forBrowsers: false, peers: [client], optional: [] });
+await bundleLibrary(repository, { name: 'delivery', forBrowsers: true, peers: [client], optional: [] });
 
 // The build compares its time with those of the sources.
 writeFileSync(join(dist, 'bundled'), '');

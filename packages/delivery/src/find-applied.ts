@@ -1,0 +1,34 @@
+import { SkerryError, type Client, type ConsistencyOptions } from '@skerry/client';
+import { prefixesAbove, recordKey } from '@skerry/protocol';
+import { decodeRecord, type Attribution } from './record.ts';
+
+/** The last apply of a prefix. */
+export interface Applied extends Attribution {
+  readonly prefix: string;
+}
+
+/** The token does not cover the prefix, the cluster has no records yet, or no record can have such a key. */
+const unavailable: ReadonlySet<string> = new Set(['FORBIDDEN', 'UPGRADE_FIRST', 'BAD_REQUEST', 'KEY_TOO_LONG']);
+
+/**
+ * Finds the apply record that manages `key`. Resolves to null if there is none, if the token may not read it, or if the cluster does
+ * not support records. The reads are local by default, so they need no quorum.
+ */
+export async function findApplied(
+  db: Pick<Client, 'get'>,
+  key: string,
+  options: ConsistencyOptions = {},
+): Promise<Applied | null> {
+  const read = async (prefix: string): Promise<Applied | null> => {
+    try {
+      const { value } = await db.get(recordKey('apply', prefix), { consistent: false, ...options, as: 'bytes' });
+      const record = value && decodeRecord(value);
+      if (record?.hashes.has(key.slice(prefix.length)) !== true) return null;
+      return { prefix, author: record.author, message: record.message, timeMs: record.timeMs };
+    } catch (error) {
+      if (error instanceof SkerryError && unavailable.has(error.code)) return null;
+      throw error;
+    }
+  };
+  return (await Promise.all(prefixesAbove(key).map(read))).find((applied) => applied !== null) ?? null;
+}

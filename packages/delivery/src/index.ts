@@ -1,0 +1,3 @@
+export { findApplied, type Applied } from './find-applied.ts';
+export type * from './plan-types.ts';
+export type { ApplyRecord, Attribution } from './record.ts';

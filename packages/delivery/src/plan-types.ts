@@ -1,0 +1,71 @@
+import type { Violation } from '@skerry/client';
+import type { ApplyRecord, Attribution } from './record.ts';
+
+/** The content of each file, by its path below the directory. The prefix and the path make the key. */
+export type Files = ReadonlyMap<string, Uint8Array>;
+
+/** A key as it was read. */
+export interface StoredValue {
+  /** Null if the key holds another type than a register. */
+  readonly value: Uint8Array | null;
+  readonly version: string;
+  /** Consul's flags, which an update preserves. */
+  readonly flags?: string;
+}
+
+/** One key to write. Together, the changes of a plan are all that its transaction needs besides the record. */
+export interface KeyChange {
+  readonly key: string;
+  /** Null deletes the key. */
+  readonly value: Uint8Array | null;
+  /** The version that the change replaces, or null if the key does not exist. */
+  readonly version: string | null;
+  readonly flags?: string;
+}
+
+/**
+ * - `create`, `update`, `delete`: an apply writes the key.
+ * - `drift`: the key was changed outside of an apply, and its file, or the removal of its file, would replace that change.
+ * - `orphan`: the file is gone, and the key stays because the plan does not prune.
+ */
+export type Action = 'create' | 'update' | 'delete' | 'drift' | 'orphan';
+
+/** A key whose stored value differs from its file. */
+export interface PlanEntry {
+  readonly key: string;
+  readonly action: Action;
+  /** Null if the key does not exist. */
+  readonly stored: StoredValue | null;
+  /** Null if the file is gone. */
+  readonly file: Uint8Array | null;
+  /** True if a schema marks the values of the key as secret. The plan still contains them. */
+  readonly secret: boolean;
+  /** For drift, the last change of the key. It is null if the history does not have that change. */
+  readonly changedBy: Attribution | null;
+}
+
+/** A reason why a plan cannot be applied. */
+export interface Problem {
+  readonly key: string;
+  /** A complete sentence that names the key. It never quotes a secret value. */
+  readonly message: string;
+  /** Set if the file violates a schema. */
+  readonly violation?: Violation;
+}
+
+/** The comparison of a directory with the keys under a prefix and with their apply record. */
+export interface Plan {
+  readonly prefix: string;
+  /** The region that was read. An apply writes to the same one. */
+  readonly region: string | null;
+  /** Sorted by key. */
+  readonly entries: readonly PlanEntry[];
+  /** The hashes of the files that equal their stored values, by path. */
+  readonly unchanged: ReadonlyMap<string, string>;
+  /** The number of keys under the prefix that have no file and were never recorded. */
+  readonly unmanaged: number;
+  readonly problems: readonly Problem[];
+  /** The last apply, or null if there was none. */
+  readonly record: ApplyRecord | null;
+  readonly recordVersion: string | null;
+}
