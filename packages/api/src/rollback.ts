@@ -71,6 +71,12 @@ export interface RollbackResult {
 
 /** A prefix rollback leaves locks, elections and leased keys to their holders: an old fencing token would break mutual exclusion. */
 const recipeKey = /^skerry\/(?:lock|election)\//;
+
+/** True of the keys of locks and elections, which only their holders may write. */
+export function isRecipeKey(key: string): boolean {
+  return recipeKey.test(key);
+}
+
 /** The caller holds all differences in memory. */
 const differenceBytesMax = 256 * 1_024 * 1_024;
 /** Upper bounds for the encoding of one change without its key and value, and of the rest of a request. */

@@ -1,3 +1,11 @@
+export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './apply.ts';
+export { changeSetOf, transactionOf, type ChangeSet, type Decisions } from './change-set.ts';
+export { compare, type Snapshot } from './compare.ts';
+export { DeliveryError, type DeliveryErrorCode } from './errors.ts';
 export { findApplied, type Applied } from './find-applied.ts';
+export { plan, type PlanOptions } from './plan.ts';
 export type * from './plan-types.ts';
+export { readDirectory, type DirectoryOptions } from './read-directory.ts';
 export type { ApplyRecord, Attribution } from './record.ts';
+export type { Store } from './store.ts';
+export { isManifestPath, manifestName, walkFolder, type FoundFile, type Skipped, type WalkOptions } from './walk.ts';

@@ -47,7 +47,7 @@ export interface PlanEntry {
 /** A reason why a plan cannot be applied. */
 export interface Problem {
   readonly key: string;
-  /** A complete sentence that names the key. It never quotes a secret value. */
+  /** Names the key and the cause. It never quotes a secret value. */
   readonly message: string;
   /** Set if the file violates a schema. */
   readonly violation?: Violation;
@@ -56,8 +56,10 @@ export interface Problem {
 /** The comparison of a directory with the keys under a prefix and with their apply record. */
 export interface Plan {
   readonly prefix: string;
-  /** The region that was read. An apply writes to the same one. */
+  /** The region that was read. */
   readonly region: string | null;
+  /** True if that region had not caught up, so that the plan may lack recent writes. */
+  readonly behind: boolean;
   /** Sorted by key. */
   readonly entries: readonly PlanEntry[];
   /** The hashes of the files that equal their stored values, by path. */

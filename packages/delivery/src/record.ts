@@ -1,5 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
-import { utf8Decode, utf8Encode } from '@skerry/base';
+import { utf8Decode, utf8Encode, utf8Length } from '@skerry/base';
+import { prefixProblem, recordKey } from '@skerry/protocol';
+import { DeliveryError } from './errors.ts';
 
 /** Who made a change, when and why. */
 export interface Attribution {
@@ -17,10 +19,23 @@ export interface ApplyRecord extends Attribution {
 }
 
 const formatVersion = 1;
+const hashLength = 22;
+
+/** Throws if no record can be about this prefix. */
+export function applyRecordKey(prefix: string): string {
+  const problem = prefixProblem(prefix);
+  if (problem !== null) throw new DeliveryError('BAD_PREFIX', `the prefix ${JSON.stringify(prefix)} ${problem}`);
+  return recordKey('apply', prefix);
+}
+
+/** The bytes that one file adds to a record. */
+export function recordEntryBytes(path: string): number {
+  return utf8Length(JSON.stringify(path)) + hashLength + ':"",'.length;
+}
 
 /** The first 128 bits of SHA-256, as 22 characters of base64. Web Crypto is missing on pages that are served over plain HTTP. */
 export function hashOf(value: Uint8Array): string {
-  return btoa(String.fromCharCode(...sha256(value).subarray(0, 16))).slice(0, 22);
+  return btoa(String.fromCharCode(...sha256(value).subarray(0, 16))).slice(0, hashLength);
 }
 
 export function encodeRecord({ author, message, timeMs, hashes }: ApplyRecord): Uint8Array {

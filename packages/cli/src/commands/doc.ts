@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { readText } from '@skerry/base';
+import { readProblem, readText } from '@skerry/base';
 import { Command } from 'commander';
 import { printUpdate, printView } from '../answers.ts';
 import {
@@ -14,7 +14,6 @@ import {
 import { applyJson, type JsonObject } from '../documents/apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';
 import { CliError, exitCode } from '../exit-code.ts';
-import { readProblem } from '../files/walk.ts';
 import { jsonText, parseJson } from '../json.ts';
 import { formatJson, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';

@@ -1,4 +1,5 @@
 import { createReadStream, statSync, type Stats } from 'node:fs';
+import { readProblem } from '@skerry/base';
 import { Command, Option } from 'commander';
 import {
   callOptions,
@@ -14,10 +15,10 @@ import {
 } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { EntryEncoding } from '../files/entry-encoding.ts';
+import { excludeOption, excluding } from '../files/exclude.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
 import { importFile } from '../files/import-file.ts';
 import { Copy } from '../files/report.ts';
-import { readProblem } from '../files/walk.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { isLocal } from './call-flags.ts';
 
@@ -45,11 +46,7 @@ export function importCommand(context: CliContext): Command {
     .description('import keys from a directory (one key per file) or from an export of Skerry, Consul or etcd')
     .argument('<source>', 'directory, export file, or - for standard input')
     .option('--prefix <prefix>', 'prepend this prefix to each key; it usually ends with a slash', '')
-    .option(
-      '--exclude <pattern>',
-      'exclude files and directories that match this .gitignore-style pattern; repeatable',
-      collect,
-    )
+    .addOption(excludeOption())
     .option(
       '--with-history',
       'include .git, .hg and .svn directories, which contain old file contents and often credentials',
@@ -148,17 +145,6 @@ function encodingOf({ base64, base64Values, plain }: ImportFlags): EntryEncoding
   if (base64 === true) return 'base64';
   if (base64Values === true) return 'base64-values';
   return plain === true ? 'plain' : undefined;
-}
-
-function collect(pattern: string, before: readonly string[] = []): string[] {
-  return [...before, pattern];
-}
-
-async function excluding(patterns: readonly string[]): Promise<(path: string) => boolean> {
-  if (patterns.length === 0) return () => false;
-  const { default: ignore } = await import('ignore');
-  const rules = ignore({ allowRelativePaths: true }).add([...patterns]);
-  return (path) => rules.ignores(path);
 }
 
 function statOf(path: string): Stats {

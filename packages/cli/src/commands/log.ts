@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
+import { readProblem } from '@skerry/base';
 import { Command } from 'commander';
 import { onSession, withConnection, type CliContext } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
-import { readProblem } from '../files/walk.ts';
 import { formatJson, jsonValue } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 

@@ -1,13 +1,14 @@
 import { mkdirSync, realpathSync } from 'node:fs';
 import { lstat, readFile, realpath, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
+import { isManifestPath } from '@skerry/delivery';
 import type { ListPage } from '../database.ts';
 import { CliError } from '../exit-code.ts';
 import { jsonText } from '../json.ts';
 import { shownJson, shownText, type Shown } from '../shown.ts';
 import { cannotWrite } from './output-file.ts';
 import type { Copy, Skipped } from './report.ts';
-import { isManifestPath, SyncManifest } from './sync-manifest.ts';
+import { SyncManifest } from './sync-manifest.ts';
 
 /** For their owner alone: what is in a store are often passwords. */
 const fileMode = 0o600;

@@ -1,5 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
-import { utf8Decode } from '@skerry/base';
+import { readProblem, utf8Decode } from '@skerry/base';
+import { walkFolder, type FoundFile, type WalkOptions } from '@skerry/delivery';
 import type { Database, WriteOptions } from '../database.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { Terminal } from '../terminal.ts';
@@ -9,7 +10,6 @@ import { forEachLimited } from './pool.ts';
 import { joinChecker } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { countOf, Spinner, type Copy, type Skipped } from './report.ts';
-import { readProblem, walkFolder, type FoundFile, type WalkOptions } from './walk.ts';
 
 export interface FolderImport extends WalkOptions {
   readonly call: WriteOptions;

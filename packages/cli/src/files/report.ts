@@ -1,17 +1,10 @@
+import type { Skipped } from '@skerry/delivery';
 import { exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson, visible } from '../output.ts';
 import type { OutputFormat } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
-export interface Skipped {
-  /** A path or a key, whatever was not copied. */
-  readonly name: string;
-  readonly reason: string;
-  /** The reason without the numbers of this one; absent: the same. */
-  readonly kind?: string;
-  /** Nothing is lost by it. Default false. */
-  readonly harmless?: boolean;
-}
+export type { Skipped };
 
 /** An unfinished import names this many of its keys, unless it is verbose. */
 const namesShownMax = 5;

@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto';
 import { appendFileSync, lstatSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { manifestName } from '@skerry/delivery';
 import { CliError } from '../exit-code.ts';
 import { cannotWrite } from './output-file.ts';
-
-export const manifestName = '.skerry-sync';
 
 /** One line of the manifest. A directory's `sha256` is empty, and its `path` ends in a slash. */
 interface Entry {
@@ -78,10 +77,6 @@ export class SyncManifest {
       throw cannotWrite(this.#file, error);
     }
   }
-}
-
-export function isManifestPath(path: string): boolean {
-  return path === manifestName || path === `${manifestName}.tmp`;
 }
 
 function readEntries(file: string): Entry[] {

@@ -1,7 +1,6 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
-import { isWellFormed, readText } from '@skerry/base';
+import { isWellFormed, readProblem, readText } from '@skerry/base';
 import { parseJson } from '../json.ts';
-import { readProblem } from './walk.ts';
 
 /** A file's text as people save it; see `readText`. Throws an Error that names no path. */
 export function readTextFile(path: string, bytesMax?: number): string {

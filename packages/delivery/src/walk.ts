@@ -1,9 +1,25 @@
-import { readdirSync, realpathSync, statSync, type Dirent, type Stats } from 'node:fs';
-import { join, relative, sep } from 'node:path';
-import { utf8Decode, utf8Length } from '@skerry/base';
-import { CliError } from '../exit-code.ts';
-import type { Skipped } from './report.ts';
-import { isManifestPath } from './sync-manifest.ts';
+import type { Dirent, Stats } from 'node:fs';
+import { readProblem, utf8Decode, utf8Length } from '@skerry/base';
+import { DeliveryError } from './errors.ts';
+import { nodeFs, nodePath } from './node-modules.ts';
+
+/** A file or key that was not copied. */
+export interface Skipped {
+  /** Its path or key. */
+  readonly name: string;
+  readonly reason: string;
+  /** The reason without the numbers of this case, for grouping. The default is `reason`. */
+  readonly kind?: string;
+  /** True if no data is lost by skipping it. The default is false. */
+  readonly harmless?: boolean;
+}
+
+/** The file in which `kv export --sync` lists the files that it wrote. */
+export const manifestName = '.skerry-sync';
+
+export function isManifestPath(path: string): boolean {
+  return path === manifestName || path === `${manifestName}.tmp`;
+}
 
 /** A file below the folder, and the key it goes to. */
 export interface FoundFile {
@@ -39,7 +55,7 @@ const mountLink = '..data';
  */
 export function* walkFolder(folder: string, options: WalkOptions): Generator<Found> {
   requireFolder(folder);
-  const root = realpathSync(folder);
+  const root = nodeFs().realpathSync(folder);
   yield* visit({ folder, root, options }, { name: '', path: root, above: [root], linked: false });
 }
 
@@ -66,14 +82,14 @@ function* visit(walk: Walk, place: Place): Generator<Found> {
   try {
     entries = readFolder(place.path);
   } catch (error) {
-    yield { skipped: { name: join(folder, place.name), reason: readProblem(error) } };
+    yield { skipped: { name: nodePath().join(folder, place.name), reason: readProblem(error) } };
     return;
   }
   const isMount = entries.some((entry) => entry.isSymbolicLink() && entry.name.toString('latin1') === mountLink);
   for (const entry of entries) {
     const name = utf8Decode(entry.name);
     if (name === null) {
-      const shown = join(folder, place.name, entry.name.toString('latin1'));
+      const shown = nodePath().join(folder, place.name, entry.name.toString('latin1'));
       yield { skipped: { name: shown, reason: 'its name is not UTF-8' } };
     } else if (isManifestPath(name)) continue;
     else if (!isMount || !name.startsWith('..')) yield* visitEntry(walk, place, { entry, name });
@@ -87,10 +103,10 @@ function* visitEntry(
 ): Generator<Found> {
   const { folder, options } = walk;
   const below = `${place.name}${name}`;
-  const shown = join(folder, below);
+  const shown = nodePath().join(folder, below);
   const target = entry.isSymbolicLink()
-    ? targetOf(walk, join(place.path, name))
-    : { path: join(place.path, name), kind: entry };
+    ? targetOf(walk, nodePath().join(place.path, name))
+    : { path: nodePath().join(place.path, name), kind: entry };
   if ('reason' in target) {
     yield options.isExcluded(below) ? { leftOut: excluded(shown) } : { skipped: { name: shown, ...target } };
     return;
@@ -99,8 +115,9 @@ function* visitEntry(
   // Also what a link leads to there.
   if (
     !options.withHistory &&
-    relative(walk.root, path)
-      .split(sep)
+    nodePath()
+      .relative(walk.root, path)
+      .split(nodePath().sep)
       .some((part) => historyNames.has(part))
   ) {
     yield { leftOut: { name: shown, reason: historyReason } };
@@ -138,11 +155,11 @@ function targetOf(
   link: string,
 ): { readonly path: string; readonly kind: Stats } | Omit<Skipped, 'name'> {
   try {
-    const path = realpathSync(link);
-    const way = relative(root, path);
-    if (way === '..' || way.startsWith(`..${sep}`))
+    const path = nodeFs().realpathSync(link);
+    const way = nodePath().relative(root, path);
+    if (way === '..' || way.startsWith(`..${nodePath().sep}`))
       return { reason: 'a symbolic link that points outside the directory', harmless: true };
-    return { path, kind: statSync(path) };
+    return { path, kind: nodeFs().statSync(path) };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ELOOP') return { reason: 'a symbolic link loop', harmless: true };
@@ -156,35 +173,21 @@ function excluded(name: string): Skipped {
 
 /** Names as bytes, since a name on disk need not be text. */
 function readFolder(path: string): Dirent<Buffer>[] {
-  return readdirSync(path, { withFileTypes: true, encoding: 'buffer' }).sort((a, b) => Buffer.compare(a.name, b.name));
+  return nodeFs()
+    .readdirSync(path, { withFileTypes: true, encoding: 'buffer' })
+    .sort((a, b) => Buffer.compare(a.name, b.name));
 }
 
 function requireFolder(folder: string): void {
   try {
-    if (statSync(folder).isDirectory()) return;
+    if (nodeFs().statSync(folder).isDirectory()) return;
   } catch (error) {
-    throw new CliError(`cannot read ${folder}: ${readProblem(error)}`);
+    throw new DeliveryError('BAD_DIRECTORY', `cannot read ${folder}: ${readProblem(error)}`);
   }
-  throw new CliError(`${folder} is not a directory`);
+  throw new DeliveryError('BAD_DIRECTORY', `${folder} is not a directory`);
 }
 
 function kindOf(entry: Pick<Stats, 'isSocket' | 'isFIFO'>): string {
   if (entry.isSocket()) return 'a socket';
   return entry.isFIFO() ? 'a pipe' : 'a device';
-}
-
-/** Why something could not be read, in words. */
-export function readProblem(error: unknown): string {
-  const { code, message } = error as NodeJS.ErrnoException;
-  switch (code) {
-    case 'EACCES':
-    case 'EPERM':
-      return 'unreadable (permission denied)';
-    case 'ENOENT':
-      return 'no such file or directory';
-    case undefined:
-      return message;
-    default:
-      return `unreadable (${code})`;
-  }
 }

@@ -1,0 +1,107 @@
+import type { CallOptions, Response, TxnResponse } from '@skerry/client';
+import {
+  changeSetOf,
+  keysPerTransaction,
+  splitChangeSet,
+  transactionOf,
+  type ChangeSet,
+  type Decisions,
+} from './change-set.ts';
+import { DeliveryError } from './errors.ts';
+import type { Plan } from './plan-types.ts';
+import { applyRecordKey } from './record.ts';
+import { readRecord } from './snapshot.ts';
+import { callOptionsOf, explainForbidden, limitsOf, type Store } from './store.ts';
+
+/** Options for {@link apply}. A deadline applies to each transaction. */
+export interface ApplyOptions extends Decisions, CallOptions {
+  /** Explains the change in the history and in the apply record. */
+  readonly message?: string | undefined;
+  /** The author in the apply record. The history always names the access token instead. */
+  readonly author?: string | null;
+  /** If false, a change that exceeds one transaction runs as several. The default is true, which refuses such a change. */
+  readonly atomic?: boolean;
+  /** Called after each transaction with the number of keys written so far. */
+  readonly onProgress?: (written: number, total: number) => void;
+}
+
+/** The result of {@link apply}. */
+export interface ApplyResult extends Pick<TxnResponse, 'timeout' | 'ticket' | 'replicatedTo'> {
+  /** True if all changes were written, and have reached the regions that `regions` asks for. */
+  readonly valid: boolean;
+  /**
+   * The outcome of the last transaction, or `unchanged` if none was needed. It is `refused` if a key or the record has changed since
+   * the plan. After any failure, a new plan shows the remaining changes.
+   */
+  readonly outcome: TxnResponse['outcome'] | 'unchanged';
+  /** The number of keys that are known to be written or deleted. */
+  readonly written: number;
+  /** The number of keys that the apply set out to write or delete. */
+  readonly total: number;
+}
+
+/** Returns the transactions that {@link apply} would run, and throws the {@link DeliveryError} with which it would refuse. */
+export function prepare(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOptions = {}): ChangeSet[] {
+  const { author = null, message = null, atomic = true } = options;
+  const whole = changeSetOf(plan, options, { author, message, timeMs: Date.now() });
+  if (whole === null) return [];
+  const limits = limitsOf(db);
+  const parts = splitChangeSet(whole, plan.record, limits);
+  if (parts.length === 1 || !atomic) return parts;
+  throw new DeliveryError(
+    'NOT_ATOMIC',
+    `changing ${whole.changes.length} keys exceeds one transaction (${keysPerTransaction(limits)} keys, ${limits.frameBytesMax} bytes). Use --no-atomic to write them in ${parts.length} transactions`,
+  );
+}
+
+/** Writes the changes of a plan and the apply record in one transaction. It needs `write` on the whole prefix. */
+export async function apply(db: Store, plan: Plan, options: ApplyOptions = {}): Promise<ApplyResult> {
+  const { message, skipSchema, onProgress } = options;
+  const parts = prepare(db, plan, options);
+  if (parts.length === 0) return confirmUnchanged(db, callOptionsOf(options));
+  const call = {
+    ...callOptionsOf(options),
+    ...(message !== undefined && { message }),
+    ...(skipSchema === true && { skipSchema }),
+  };
+  const total = parts.reduce((sum, { changes }) => sum + changes.length, 0);
+  let result: ApplyResult = { valid: true, timeout: false, outcome: 'applied', written: 0, total };
+  let { recordVersion } = plan;
+  for (const part of parts) {
+    const response = await db
+      .txn(transactionOf({ ...part, recordVersion }), call)
+      .catch((error: unknown) => explainForbidden(error, 'write', plan.prefix));
+    const { timeout, succeeded, ticket, replicatedTo } = response;
+    const outcome = response.outcome === 'applied' && !succeeded ? 'refused' : response.outcome;
+    const written = result.written + (outcome === 'applied' ? part.changes.length : 0);
+    const valid = outcome === 'applied' && !timeout;
+    result = {
+      valid,
+      timeout,
+      outcome,
+      written,
+      total,
+      ...(ticket !== undefined && { ticket }),
+      ...(replicatedTo && { replicatedTo }),
+    };
+    if (!valid) break;
+    onProgress?.(written, total);
+    recordVersion = response.results.at(-1)?.version ?? null;
+  }
+  return result;
+}
+
+/** An earlier apply may have written the values, and then timed out while it waited for other regions. */
+async function confirmUnchanged(db: Store, call: CallOptions): Promise<ApplyResult> {
+  const unchanged = { valid: true, timeout: false, outcome: 'unchanged', written: 0, total: 0 } as const;
+  if ((call.regions ?? 1) === 1) return unchanged;
+  const { valid, timeout, replicatedTo } = await db.replicated(call);
+  return { ...unchanged, valid, timeout, replicatedTo };
+}
+
+/** Drops the apply record of a prefix, and leaves its keys. Resolves to null if there is no record. */
+export async function forget(db: Store, prefix: string, options: CallOptions = {}): Promise<Response | null> {
+  const call = callOptionsOf(options);
+  if ((await readRecord(db, prefix, call)).value === null) return null;
+  return db.delete(applyRecordKey(prefix), call).catch((error: unknown) => explainForbidden(error, 'write', prefix));
+}

@@ -1,0 +1,153 @@
+import type { Txn, TxnAction } from '@skerry/client';
+import { messageBytesMax } from '@skerry/protocol';
+import { DeliveryError, tooManyFiles } from './errors.ts';
+import type { KeyChange, Plan, PlanEntry } from './plan-types.ts';
+import { applyRecordKey, encodeRecord, hashOf, type ApplyRecord, type Attribution } from './record.ts';
+import type { Limits } from './store.ts';
+
+/** The decisions that an apply may need. */
+export interface Decisions {
+  /** Keeps or overwrites the keys that were changed outside of an apply. Without it, drift refuses the apply. */
+  readonly drift?: 'keep' | 'overwrite' | undefined;
+  /** Allows an empty directory, and deleting more than half of the recorded keys. */
+  readonly allowMassDelete?: boolean | undefined;
+  /** Writes files although they violate a schema. This needs the right to operate, and is audited. */
+  readonly skipSchema?: boolean | undefined;
+}
+
+/** The writes of one transaction. It is independent of the plan, so it can be stored and run later. */
+export interface ChangeSet {
+  readonly prefix: string;
+  readonly changes: readonly KeyChange[];
+  /** The record that describes the prefix after these changes. */
+  readonly record: ApplyRecord;
+  /** The version of the record that it replaces, or null if there is none. */
+  readonly recordVersion: string | null;
+}
+
+const transactionKeysMax = 250;
+/** Deleting this many keys is never a mass delete. */
+const fewDeletes = 3;
+
+/** Turns a plan into its writes. Returns null if the keys and the record are up to date, and throws if the plan must not be applied. */
+export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): ChangeSet | null {
+  const { prefix, entries, recordVersion } = plan;
+  const isWritten = ({ action }: PlanEntry): boolean =>
+    action === 'drift' ? decisions.drift === 'overwrite' : action !== 'orphan';
+  const written = entries.filter(isWritten);
+  requireValid(plan, written, decisions);
+  requireDecisions(plan, written, decisions);
+  const recorded = plan.record?.hashes ?? new Map<string, string>();
+  const hashes = new Map(plan.unchanged);
+  for (const entry of entries) {
+    const path = entry.key.slice(prefix.length);
+    // A key that is left alone keeps its old hash, so kept drift remains drift.
+    const hash = isWritten(entry) ? entry.file && hashOf(entry.file) : recorded.get(path);
+    if (typeof hash === 'string') hashes.set(path, hash);
+  }
+  const isRecorded = hashes.size === recorded.size && [...hashes].every(([path, hash]) => recorded.get(path) === hash);
+  if (written.length === 0 && isRecorded) return null;
+  const changes = written.map(({ key, file, stored }) => ({
+    key,
+    value: file,
+    version: stored?.version ?? null,
+    ...(stored?.flags !== undefined && { flags: stored.flags }),
+  }));
+  return { prefix, changes, record: { ...by, hashes }, recordVersion };
+}
+
+function requireValid({ problems }: Plan, written: readonly PlanEntry[], { skipSchema }: Decisions): void {
+  const details = [
+    ...problems.filter(({ violation }) => violation === undefined || skipSchema !== true).map(({ message }) => message),
+    ...written
+      .filter(({ file, stored }) => file !== null && stored?.value === null)
+      .map(({ key }) => `${key}: the key holds another type than a register; delete it first`),
+  ];
+  if (details.length > 0) throw new DeliveryError('INVALID', 'these files cannot be applied', details);
+}
+
+function requireDecisions(plan: Plan, written: readonly PlanEntry[], { drift, allowMassDelete }: Decisions): void {
+  const { entries, unchanged, record } = plan;
+  if (allowMassDelete !== true) {
+    const confirm = 'Check the directory and the prefix, then use --allow-mass-delete';
+    if (unchanged.size === 0 && entries.every(({ file }) => file === null))
+      throw new DeliveryError('MASS_DELETE', `the directory has no files. ${confirm}`);
+    const [deletes, recorded] = [written.filter(({ file }) => file === null).length, record?.hashes.size ?? 0];
+    if (deletes > fewDeletes && 2 * deletes > recorded)
+      throw new DeliveryError('MASS_DELETE', `this deletes ${deletes} of the ${recorded} recorded keys. ${confirm}`);
+  }
+  const drifted = entries.filter(({ action }) => action === 'drift').length;
+  if (drifted > 0 && drift !== 'keep' && drift !== 'overwrite')
+    throw new DeliveryError(
+      'DRIFT',
+      `${drifted === 1 ? '1 key was' : `${drifted} keys were`} changed outside of apply. Copy the stored values into the files, or use --drift keep or --drift overwrite`,
+    );
+}
+
+/** Writes the changes and, last, the record, on the condition that none of them has changed since the plan. */
+export function transactionOf({ prefix, changes, record, recordVersion }: ChangeSet): Txn {
+  const all: readonly KeyChange[] = [
+    ...changes,
+    { key: applyRecordKey(prefix), value: encodeRecord(record), version: recordVersion },
+  ];
+  return {
+    if: all.map(({ key, version }) => ({ key, version })),
+    then: all.map(({ key, value, flags }): TxnAction =>
+      value === null ? { delete: key } : { set: key, value, ...(flags !== undefined && { flags }) },
+    ),
+  };
+}
+
+/**
+ * Splits a change set into parts that each fit one transaction. The record of a part describes exactly the parts up to it, so an
+ * interrupted run leaves no drift. Each part but the first needs the `recordVersion` that its predecessor produced.
+ */
+export function splitChangeSet(whole: ChangeSet, previous: ApplyRecord | null, limits: Limits): ChangeSet[] {
+  const { prefix, record } = whole;
+  // Deletes go first, so that the record of a part is not larger than necessary.
+  const changes = whole.changes.toSorted((a, b) => Number(b.value === null) - Number(a.value === null));
+  const hashes = new Map(record.hashes);
+  const copyHash = (key: string, from: ApplyRecord | null): void => {
+    const path = key.slice(prefix.length);
+    const hash = from?.hashes.get(path);
+    if (hash === undefined) hashes.delete(path);
+    else hashes.set(path, hash);
+  };
+  for (const { key } of changes) copyHash(key, previous);
+  const recordBytes = Math.max(encodeRecord(record).length, encodeRecord({ ...record, hashes }).length);
+  const reservedBytes = 1_024 + messageBytesMax + requestBytes(applyRecordKey(prefix), recordBytes);
+  return batchesOf(changes, limits, reservedBytes).map((batch) => {
+    for (const { key } of batch) copyHash(key, record);
+    const part = { ...whole, changes: batch, record: { ...record, hashes: new Map(hashes) } };
+    if (encodeRecord(part.record).length > limits.valueBytesMax) throw tooManyFiles(limits.valueBytesMax);
+    return part;
+  });
+}
+
+/** Returns at least one batch, because the record is written even if no key changes. */
+function batchesOf(changes: readonly KeyChange[], limits: Limits, reservedBytes: number): KeyChange[][] {
+  let batch: KeyChange[] = [];
+  const batches = [batch];
+  let bytes = reservedBytes;
+  for (const change of changes) {
+    const size = requestBytes(change.key, change.value?.length ?? 0);
+    if (batch.length > 0 && (batch.length >= keysPerTransaction(limits) || bytes + size > limits.frameBytesMax)) {
+      batch = [];
+      batches.push(batch);
+      bytes = reservedBytes;
+    }
+    batch.push(change);
+    bytes += size;
+  }
+  return batches;
+}
+
+/** Each key takes a condition and a write, and so does the record. */
+export function keysPerTransaction({ txnOperationsMax }: Limits): number {
+  return Math.min(transactionKeysMax, Math.floor(txnOperationsMax / 2) - 1);
+}
+
+/** The client reserves 64 bytes and three per character of the key, for the condition and again for the write. */
+function requestBytes(key: string, valueBytes: number): number {
+  return 2 * (64 + 3 * key.length) + valueBytes;
+}

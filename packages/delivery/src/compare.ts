@@ -1,0 +1,43 @@
+import { compareText, equalBytes } from '@skerry/base';
+import type { Action, Files, Plan, PlanEntry, StoredValue } from './plan-types.ts';
+import { hashOf } from './record.ts';
+
+/** The state of a prefix in one region. */
+export interface Snapshot extends Pick<
+  Plan,
+  'prefix' | 'region' | 'behind' | 'unmanaged' | 'record' | 'recordVersion'
+> {
+  /** The keys that have a file or are recorded, by their path below the prefix. */
+  readonly stored: ReadonlyMap<string, StoredValue>;
+}
+
+/** Decides what an apply would do with each key. The result has no secrecy, attribution or problems yet, which need the cluster. */
+export function compare(files: Files, { stored, ...state }: Snapshot, { prune }: { readonly prune: boolean }): Plan {
+  const recorded = state.record?.hashes ?? new Map<string, string>();
+  const entries: PlanEntry[] = [];
+  const unchanged = new Map<string, string>();
+  for (const path of [...new Set([...files.keys(), ...recorded.keys()])].toSorted(compareText)) {
+    const sides = { file: files.get(path) ?? null, stored: stored.get(path) ?? null };
+    const action = actionOf(sides, recorded.get(path), prune);
+    if (action !== null) entries.push({ key: state.prefix + path, action, ...sides, secret: false, changedBy: null });
+    else if (sides.file !== null) unchanged.set(path, hashOf(sides.file));
+  }
+  return { ...state, entries, unchanged, problems: [] };
+}
+
+/** Returns null if the key already agrees with the directory. */
+function actionOf(
+  { file, stored }: Pick<PlanEntry, 'file' | 'stored'>,
+  recordedHash: string | undefined,
+  prune: boolean,
+): Action | null {
+  if (stored === null) {
+    if (file === null) return null;
+    return recordedHash === undefined ? 'create' : 'drift';
+  }
+  if (file === null && !prune) return 'orphan';
+  if (stored.value === null) return 'drift';
+  if (file !== null && equalBytes(file, stored.value)) return null;
+  if (hashOf(stored.value) !== recordedHash) return 'drift';
+  return file === null ? 'delete' : 'update';
+}

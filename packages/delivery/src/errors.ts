@@ -1,0 +1,39 @@
+/**
+ * - `BAD_PREFIX`, `BAD_DIRECTORY`: an argument is wrong.
+ * - `BAD_RECORD`: this release cannot read the apply record.
+ * - `BUSY`: the prefix kept changing while it was read.
+ * - `INVALID`: a file is unreadable, violates a schema or cannot be stored.
+ * - `TOO_MANY_FILES`: the apply record would exceed the size limit of a value.
+ * - `DRIFT`, `MASS_DELETE`, `NOT_ATOMIC`: the apply needs the option `drift`, `allowMassDelete` or `atomic: false`.
+ */
+export type DeliveryErrorCode =
+  | 'BAD_PREFIX'
+  | 'BAD_DIRECTORY'
+  | 'BAD_RECORD'
+  | 'BUSY'
+  | 'INVALID'
+  | 'TOO_MANY_FILES'
+  | 'DRIFT'
+  | 'MASS_DELETE'
+  | 'NOT_ATOMIC';
+
+/** A refusal by this package, before anything was written. Errors of the cluster are a `SkerryError`. */
+export class DeliveryError extends Error {
+  override readonly name = 'DeliveryError';
+  readonly code: DeliveryErrorCode;
+  /** One line for each file that caused `INVALID`. */
+  readonly details: readonly string[];
+
+  constructor(code: DeliveryErrorCode, message: string, details: readonly string[] = []) {
+    super(message);
+    this.code = code;
+    this.details = details;
+  }
+}
+
+export function tooManyFiles(valueBytesMax: number): DeliveryError {
+  return new DeliveryError(
+    'TOO_MANY_FILES',
+    `too many files for one prefix: the apply record would exceed ${valueBytesMax} bytes (limits.valueBytesMax). Split the directory into several prefixes`,
+  );
+}

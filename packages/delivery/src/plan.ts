@@ -1,0 +1,112 @@
+import { utf8Length } from '@skerry/base';
+import { SkerryError, type CallOptions } from '@skerry/client';
+import { isRecipeKey, validateEntriesMax, violationText } from '@skerry/protocol';
+import { compare } from './compare.ts';
+import { tooManyFiles } from './errors.ts';
+import type { Files, Plan, PlanEntry, Problem } from './plan-types.ts';
+import { recordEntryBytes, type Attribution } from './record.ts';
+import { readSnapshot } from './snapshot.ts';
+import { callOptionsOf, limitsOf, type Limits, type Store } from './store.ts';
+
+/** Options for {@link plan}. A deadline applies to each request. */
+export interface PlanOptions extends CallOptions {
+  /** Precedes the path of each file in its key. It must end with `/`. */
+  readonly prefix: string;
+  /** If true, the plan deletes the recorded keys whose files are gone. The default is false. */
+  readonly prune?: boolean;
+  /** Called with the number of keys that the current step has finished. */
+  readonly onProgress?: (step: 'read' | 'validate' | 'history', count: number) => void;
+}
+
+const historyReadsMax = 32;
+const historyTimeoutMs = 5_000;
+
+/** Compares files with the keys under a prefix, and validates the files that differ. It needs `read` on the whole prefix. */
+export async function plan(db: Store, files: Files, options: PlanOptions): Promise<Plan> {
+  const { prefix, prune = false, onProgress } = options;
+  const { valueBytesMax } = limitsOf(db);
+  const recordBytes = [...files.keys()].reduce((sum, path) => sum + recordEntryBytes(path), 0);
+  if (recordBytes > valueBytesMax) throw tooManyFiles(valueBytesMax);
+  const snapshot = await readSnapshot(db, files, {
+    prefix,
+    call: callOptionsOf(options),
+    onProgress: (count) => onProgress?.('read', count),
+  });
+  const compared = compare(files, snapshot, { prune });
+  const { problems, secrets } = await validate(db, compared.entries, options);
+  const authors = await attributeDrift(db, compared, options);
+  const entries = compared.entries.map((entry) => ({
+    ...entry,
+    secret: secrets.has(entry.key),
+    changedBy: authors.get(entry.key) ?? null,
+  }));
+  return { ...compared, entries, problems };
+}
+
+async function validate(
+  db: Store,
+  entries: readonly PlanEntry[],
+  options: PlanOptions,
+): Promise<{ readonly problems: readonly Problem[]; readonly secrets: ReadonlySet<string> }> {
+  const problems: Problem[] = [];
+  const secrets = new Set<string>();
+  const storable: PlanEntry[] = [];
+  const limits = limitsOf(db);
+  for (const entry of entries) {
+    const reason = whyNotStorable(entry, limits);
+    if (reason === null) storable.push(entry);
+    else {
+      problems.push({ key: entry.key, message: `${entry.key}: ${reason}` });
+      // The node is not asked about this key, so it may be a secret.
+      secrets.add(entry.key);
+    }
+  }
+  const { regions: _, ...call } = callOptionsOf(options);
+  for (let at = 0; at < storable.length; at += validateEntriesMax) {
+    const values = storable.slice(at, at + validateEntriesMax).map(({ key, file }) => ({ key, value: file }));
+    const results = await db.validate(values, call);
+    for (const [i, { key }] of values.entries()) {
+      if (results[i]?.secret !== false) secrets.add(key);
+      for (const violation of results[i]?.violations ?? [])
+        problems.push({ key, message: violationText(key, violation), violation });
+    }
+    options.onProgress?.('validate', at + values.length);
+  }
+  return { problems, secrets };
+}
+
+function whyNotStorable({ key, file }: PlanEntry, { keyBytesMax, valueBytesMax }: Limits): string | null {
+  if (isRecipeKey(key)) return 'the key is reserved for locks and elections';
+  if (utf8Length(key) > keyBytesMax) return `the key is too long (${utf8Length(key)} bytes, limit ${keyBytesMax})`;
+  return file !== null && file.length > valueBytesMax
+    ? `too large (${file.length} bytes, limit ${valueBytesMax})`
+    : null;
+}
+
+/** Finds the last change of each key that drifted. The history only adds detail, so a plan succeeds without it. */
+async function attributeDrift(
+  db: Store,
+  { entries, region }: Plan,
+  { signal, onProgress }: PlanOptions,
+): Promise<ReadonlyMap<string, Attribution>> {
+  const drifted = entries.filter(({ action }) => action === 'drift');
+  const authors = new Map<string, Attribution>();
+  const call = { limit: 1, blocking: false, timeoutMs: historyTimeoutMs, ...(signal && { signal }) };
+  const attribute = async ({ key, stored }: PlanEntry): Promise<void> => {
+    // History calls never fail over, and the home region may be down.
+    const source = region === null || region === db.home ? db : db.inRegion(region);
+    const [last] = (await source.history(key, call)).entries;
+    // The newest entry is an earlier change if the history was off, or if the key now holds another type.
+    if (last === undefined || last.baseline || !(stored === null ? last.deleted : last.version === stored.version))
+      return;
+    authors.set(key, { author: last.author, message: last.message, timeMs: last.timeMs });
+  };
+  for (let at = 0; at < drifted.length; at += historyReadsMax) {
+    const results = await Promise.allSettled(drifted.slice(at, at + historyReadsMax).map(attribute));
+    const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
+    for (const error of errors) if (!(error instanceof SkerryError) || error.code === 'ABORTED') throw error;
+    if (errors.length === historyReadsMax) break;
+    onProgress?.('history', at + results.length);
+  }
+  return authors;
+}

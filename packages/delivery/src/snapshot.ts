@@ -1,0 +1,72 @@
+import type { CallOptions, Page, Response } from '@skerry/client';
+import type { Snapshot } from './compare.ts';
+import { DeliveryError } from './errors.ts';
+import type { Files, StoredValue } from './plan-types.ts';
+import { applyRecordKey, decodeRecord, type ApplyRecord } from './record.ts';
+import { explainForbidden, inTime, type Store } from './store.ts';
+
+interface SnapshotOptions {
+  readonly prefix: string;
+  readonly call: CallOptions;
+  readonly onProgress: (count: number) => void;
+}
+
+const attemptsMax = 5;
+const pageKeysMax = 1_000;
+
+/** Reads the record and the keys of a prefix, such that no apply and no failover lies between the reads. */
+export async function readSnapshot(db: Store, files: Files, options: SnapshotOptions): Promise<Snapshot> {
+  const { prefix, call } = options;
+  // This read also proves that the token covers the prefix. A listing would silently omit forbidden keys.
+  let before = await readRecord(db, prefix, call);
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const record = recordIn(before, prefix);
+    const isManaged = (path: string): boolean => files.has(path) || record?.hashes.has(path) === true;
+    const { regions, ...listed } = await readKeys(db, isManaged, options);
+    const after = await readRecord(db, prefix, call);
+    const region = before.region ?? null;
+    if (after.version === before.version && [...regions, after.region].every((other) => (other ?? null) === region))
+      return { ...listed, prefix, region, record, recordVersion: after.version };
+    before = after;
+  }
+  throw new DeliveryError('BUSY', `another apply keeps changing ${prefix}; try again when it has finished`);
+}
+
+export async function readRecord(db: Store, prefix: string, call: CallOptions): Promise<Response<Uint8Array>> {
+  const response = await db
+    .get(applyRecordKey(prefix), { ...call, as: 'bytes' })
+    .catch((error: unknown) => explainForbidden(error, 'read', prefix));
+  return inTime(response, prefix);
+}
+
+function recordIn({ value }: Response<Uint8Array>, prefix: string): ApplyRecord | null {
+  const record = value && decodeRecord(value);
+  if (value === null || record !== null) return record;
+  throw new DeliveryError(
+    'BAD_RECORD',
+    `the apply record of ${prefix} is damaged, or was written by a later release. Upgrade this program, or drop the record with skerry apply --forget`,
+  );
+}
+
+async function readKeys(
+  db: Store,
+  isManaged: (path: string) => boolean,
+  { prefix, call, onProgress }: SnapshotOptions,
+): Promise<Pick<Snapshot, 'stored' | 'unmanaged' | 'behind'> & { readonly regions: ReadonlySet<Page['region']> }> {
+  const stored = new Map<string, StoredValue>();
+  const regions = new Set<Page['region']>();
+  let [unmanaged, behind] = [0, false];
+  for (let after: string | null = ''; after !== null;) {
+    const page: Page<Uint8Array> = await db.list(prefix, { ...call, as: 'bytes', after, limit: pageKeysMax });
+    for (const { key, value, version, flags } of inTime(page, prefix).entries) {
+      const path = key.slice(prefix.length);
+      if (isManaged(path)) stored.set(path, { value, version, ...(flags !== undefined && { flags }) });
+      else unmanaged++;
+    }
+    regions.add(page.region);
+    behind ||= page.behind === true;
+    after = page.next;
+    onProgress(stored.size + unmanaged);
+  }
+  return { stored, unmanaged, behind, regions };
+}

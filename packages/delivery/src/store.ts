@@ -1,0 +1,38 @@
+import { SkerryError, type CallOptions, type Client, type ClientLimits } from '@skerry/client';
+
+/** The calls of a client that plans and applies use. */
+export type Store = Pick<
+  Client,
+  'get' | 'list' | 'txn' | 'delete' | 'validate' | 'history' | 'replicated' | 'inRegion' | 'home' | 'limits'
+>;
+
+export type Limits = Pick<ClientLimits, 'keyBytesMax' | 'valueBytesMax' | 'txnOperationsMax' | 'frameBytesMax'>;
+
+/** A client knows no limits while it reconnects. The defaults then stand in, and the node still enforces its own. */
+export function limitsOf({ limits }: Pick<Store, 'limits'>): Limits {
+  return limits ?? { keyBytesMax: 1_024, valueBytesMax: 2 ** 19, txnOperationsMax: 512, frameBytesMax: 2 ** 22 };
+}
+
+/** The options that go to the client with each request. */
+export function callOptionsOf({ blocking, timeoutMs, signal, failover, regions }: CallOptions): CallOptions {
+  return {
+    ...(blocking !== undefined && { blocking }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(signal !== undefined && { signal }),
+    ...(failover !== undefined && { failover }),
+    ...(regions !== undefined && { regions }),
+  };
+}
+
+/** A read that timed out has no value, which must not pass for a missing key. */
+export function inTime<Read extends { readonly timeout: boolean }>(read: Read, prefix: string): Read {
+  if (!read.timeout) return read;
+  throw new SkerryError({ code: 'TIMEOUT', detail: `while reading ${prefix}; nothing was changed`, definite: true });
+}
+
+/** The rights on a record are those on its whole prefix, so the node's refusal is restated in terms of the prefix. */
+export function explainForbidden(error: unknown, right: 'read' | 'write', prefix: string): never {
+  if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN' || !error.definite) throw error;
+  const detail = `the token needs "${right}" on all of ${JSON.stringify(prefix)}; ${error.detail}`;
+  throw new SkerryError({ code: 'FORBIDDEN', detail, region: error.region });
+}
