@@ -99,6 +99,7 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
     return result;
   };
   return {
+    client,
     get: async (key, options) => keyResult(noted(await client.get(key, { ...options, ...bytes }))),
     set: async (key, value, options) => keyResult(noted(await client.set(key, value, options))),
     setWithFlags: async (key, register, options) =>

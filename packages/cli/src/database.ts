@@ -28,6 +28,8 @@ import type { Shown } from './shown.ts';
  * tests give their own.
  */
 export interface Database {
+  /** The connection itself, for libraries that take a client. Test doubles have none. */
+  readonly client?: Client;
   get(key: string, options: ReadOptions): Promise<KeyResult>;
   set(key: string, value: Uint8Array, options: WriteOptions): Promise<KeyResult>;
   /** A consistent one tells whether there was such a key. */

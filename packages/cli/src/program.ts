@@ -30,6 +30,14 @@ const listed: Readonly<Record<string, Listed>> = {
     load: async () => (await import('./commands/kv.ts')).kvCommand,
   },
   ...Object.fromEntries(cliTypes.map(({ command, about, load }) => [command, { about, load: () => commandOf(load) }])),
+  plan: {
+    about: 'compare a directory with the keys under a prefix, and show what apply would change',
+    load: async () => (await import('./commands/plan.ts')).planCommand,
+  },
+  apply: {
+    about: 'write the changes of a directory to the keys under a prefix, in one transaction',
+    load: async () => (await import('./commands/apply.ts')).applyCommand,
+  },
   receipt: {
     about: 'check the state of a quorum-less write (kv set --local)',
     load: async () => (await import('./commands/writes.ts')).receiptCommand,
@@ -123,8 +131,8 @@ export async function buildProgram(context: CliContext, only?: string, args: rea
       `
 Shortcuts: get, set, swap, del, ls and watch work without "kv", as in skerry get KEY.
 
-Exit codes: 0 success; 1 usage error or failure; 2 not found, mismatch or refused; 3 timeout; 4 incomplete import or
-export.
+Exit codes: 0 success; 1 usage error or failure; 2 not found, mismatch or refused; 3 timeout; 4 incomplete import,
+export or apply.
 
 Flags override environment variables, which override the --config file.`,
     );

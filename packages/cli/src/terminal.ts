@@ -96,3 +96,8 @@ export function processTerminal(): Terminal {
     },
   };
 }
+
+/** True if the reply to `ask` confirms. */
+export function isYes(reply: string | null): boolean {
+  return /^\s*y(es)?\s*$/i.test(reply ?? '');
+}

@@ -20,7 +20,7 @@ import { requireHistory } from '../history/missing.ts';
 import { differenceJson, patchOf } from '../history/patch.ts';
 import { parsePoint, pointText, type Point } from '../history/point.ts';
 import { formatJson, visible } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import { isYes, type Terminal } from '../terminal.ts';
 import { withMessage, type CallFlags } from './call-flags.ts';
 
 interface RollbackFlags extends CallFlags {
@@ -134,10 +134,6 @@ async function confirmDeletion(terminal: Terminal, problem: string): Promise<voi
       `refused: ${reply === null ? `${problem}. Use --yes to delete it` : 'the deletion was not confirmed'}. Nothing was changed`,
       exitCode.refused,
     );
-}
-
-function isYes(reply: string | null): boolean {
-  return /^\s*y(es)?\s*$/i.test(reply ?? '');
 }
 
 async function rollBackPrefix(

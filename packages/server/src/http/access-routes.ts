@@ -61,6 +61,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
     const caller = callerOf(raw);
     return {
       name: caller?.name ?? null,
+      author: caller?.author ?? null,
       isOn: table.isOn,
       rules: caller?.rights()?.rules ?? [],
       limit: caller?.meter()?.limit ?? {},

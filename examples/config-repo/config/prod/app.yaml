@@ -1,0 +1,3 @@
+timeoutMs: 2000
+retries: 3
+logLevel: info

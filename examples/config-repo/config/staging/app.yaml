@@ -1,0 +1,3 @@
+timeoutMs: 5000
+retries: 1
+logLevel: debug

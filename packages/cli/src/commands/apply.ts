@@ -1,0 +1,143 @@
+import { apply, forget, prepare, type ApplyOptions, type ApplyResult, type Plan } from '@skerry/delivery';
+import { Command, Option } from 'commander';
+import { complaint } from '../answers.ts';
+import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
+import { planJson, planText } from '../delivery/plan-output.ts';
+import { asCliError, clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
+import { tokenName } from '../delivery/token-name.ts';
+import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
+import { countOf, Spinner } from '../files/report.ts';
+import { formatJson, visible } from '../output.ts';
+import { isYes, type Terminal } from '../terminal.ts';
+import { withMessage, type MessageFlags } from './call-flags.ts';
+
+interface ApplyFlags extends PlanFlags, MessageFlags {
+  readonly drift?: 'keep' | 'overwrite';
+  readonly atomic: boolean;
+  readonly allowMassDelete?: boolean;
+  readonly skipSchema?: boolean;
+  readonly yes?: boolean;
+  readonly forget?: boolean;
+}
+
+export function applyCommand(context: CliContext): Command {
+  const command = withMessage(withPlanFlags(new Command('apply')))
+    .argument('[directory]', 'each file in it is one key')
+    .addOption(
+      new Option('--drift <decision>', 'keep or overwrite the keys that were changed outside of apply').choices([
+        'keep',
+        'overwrite',
+      ]),
+    )
+    .option('--no-atomic', 'allow several transactions, for a change of more than 250 keys or 4 MiB')
+    .option('--allow-mass-delete', 'allow an empty directory, and pruning more than half of the recorded keys')
+    .option('--skip-schema', 'write files that violate a schema; needs operate, and is audited')
+    .option('-y, --yes', 'do not ask for confirmation on a terminal')
+    .addOption(
+      new Option('--forget', 'drop the apply record of the prefix, and leave its keys').conflicts(['prune', 'drift']),
+    )
+    .addHelpText(
+      'after',
+      `
+The command prints the plan, then writes all changes or none. It exits with code 2 if a file is invalid, a key has drifted,
+or the prefix changes meanwhile. An incomplete --no-atomic run exits with code 4; run it again. See docs/git.md.
+
+Examples:
+  skerry apply config/ --prefix shop/ -m "$(git log -1 --format='%h %s')" --prune
+  skerry apply config/ --prefix shop/ --drift keep
+  skerry apply --forget --prefix shop/`,
+    );
+  return onLongSession<ApplyFlags>(context, command, async (session, flags, [directory]) => {
+    if (flags.forget === true) {
+      if (directory !== undefined) throw new CliError('--forget takes only --prefix, and no directory');
+      return forgetPrefix(session, flags);
+    }
+    if (directory === undefined)
+      throw new CliError('give the directory to apply, as in skerry apply config/ --prefix shop/');
+    const [plan, author] = await Promise.all([planDirectory(session, directory, flags), tokenName(session, context)]);
+    const { drift, atomic, allowMassDelete, skipSchema, message } = flags;
+    const options = {
+      ...callOptions(flags, session.terminal),
+      drift,
+      atomic,
+      allowMassDelete,
+      skipSchema,
+      message,
+      author,
+    };
+    return applyPlan(session, plan, { flags, options });
+  });
+}
+
+async function applyPlan(
+  session: Session,
+  plan: Plan,
+  { flags, options }: { readonly flags: ApplyFlags; readonly options: ApplyOptions },
+): Promise<ExitCode> {
+  const { terminal, output } = session;
+  if (output !== 'json') terminal.out(planText(plan, output, flags));
+  else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, 'table', flags));
+  let result: ApplyResult | null = null;
+  let written = 0;
+  const spinner = new Spinner(terminal);
+  const onProgress = (count: number, total: number): void => {
+    written = count;
+    if (count < total) spinner.show(`Applying: ${count} of ${total} keys`);
+  };
+  try {
+    const keys = prepare(clientOf(session), plan, options).reduce((sum, { changes }) => sum + changes.length, 0);
+    if (keys > 0 && flags.yes !== true)
+      await confirm(terminal, `Change ${countOf(keys, 'key')} under ${visible(plan.prefix)}?`);
+    result = await apply(clientOf(session), plan, { ...options, onProgress });
+  } catch (error) {
+    if (written === 0) throw asCliError(error);
+    throw new CliError(`${visible((error as Error).message)}\n${incompleteText(written)}`, exitCode.incomplete);
+  } finally {
+    spinner.end();
+    if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result }));
+  }
+  return printResult(session, result);
+}
+
+/** Without a terminal, the command proceeds. */
+async function confirm(terminal: Terminal, question: string): Promise<void> {
+  const reply = await terminal.ask(`${question} [y/N] `);
+  if (reply !== null && !isYes(reply))
+    throw new CliError('refused: not confirmed. Nothing was changed', exitCode.refused);
+}
+
+function incompleteText(written: number): string {
+  return `The apply is incomplete: at least ${countOf(written, 'key')} changed. Run the command again to finish it`;
+}
+
+function printResult({ terminal, output }: Session, result: ApplyResult): ExitCode {
+  const { outcome, written, total } = result;
+  const failed =
+    outcome === 'refused'
+      ? { text: 'refused: another apply or a write changed the prefix after the plan was made', code: exitCode.refused }
+      : complaint({ ...result, outcome: outcome === 'unchanged' ? 'applied' : outcome, version: null });
+  if (failed === null) {
+    const text = total > 0 ? `changed ${countOf(total, 'key')}` : 'no key changed';
+    if (output !== 'json') terminal.out(outcome === 'unchanged' ? 'Nothing to apply\n' : `Applied: ${text}\n`);
+    return exitCode.valid;
+  }
+  if (written > 0 && written < total) {
+    terminal.err(`${failed.text}\n${incompleteText(written)}\n`);
+    return exitCode.incomplete;
+  }
+  terminal.err(`${failed.text}${outcome === 'refused' ? '. Nothing was changed; run the command again' : ''}\n`);
+  return failed.code;
+}
+
+async function forgetPrefix(session: Session, flags: ApplyFlags): Promise<ExitCode> {
+  const { terminal, output } = session;
+  const prefix = visible(flags.prefix);
+  if (flags.yes !== true) await confirm(terminal, `Drop the apply record of ${prefix}? Its keys stay.`);
+  const response = await forget(clientOf(session), flags.prefix, callOptions(flags, terminal));
+  if (response === null) throw new CliError(`${prefix} has no apply record`, exitCode.refused);
+  const failed = complaint(response);
+  if (output === 'json') terminal.out(formatJson(response));
+  else if (failed === null) terminal.out('Dropped the apply record. The keys are unchanged\n');
+  else terminal.err(`${failed.text}\n`);
+  return failed?.code ?? exitCode.valid;
+}

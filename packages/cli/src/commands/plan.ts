@@ -1,0 +1,46 @@
+import { DeliveryError, prepare, type Plan } from '@skerry/delivery';
+import { Command } from 'commander';
+import { onLongSession, type CliContext, type Session } from '../command.ts';
+import { hasChanges, planJson, planText } from '../delivery/plan-output.ts';
+import { clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
+import { exitCode } from '../exit-code.ts';
+import { formatJson, visible } from '../output.ts';
+
+export function planCommand(context: CliContext): Command {
+  const command = withPlanFlags(new Command('plan'))
+    .argument('<directory>', 'each file in it is one key')
+    .option('--check', 'exit with code 2 if there is any change or drift')
+    .addHelpText(
+      'after',
+      `
+A plan writes nothing, and needs only read access to the whole prefix. It exits with code 2 if a file is invalid.
+Drift is a key that was changed outside of skerry apply. See docs/git.md.
+
+Examples:
+  skerry plan config/ --prefix shop/
+  skerry plan config/ --prefix shop/ --prune -o markdown
+  skerry plan config/ --prefix shop/ --prune --check`,
+    );
+  return onLongSession<PlanFlags & { readonly check?: boolean }>(
+    context,
+    command,
+    async (session, flags, [directory = '']) => {
+      const { terminal, output } = session;
+      const plan = await planDirectory(session, directory, flags);
+      terminal.out(output === 'json' ? formatJson(planJson(plan, flags)) : planText(plan, output, flags));
+      if (plan.problems.length > 0) return exitCode.refused;
+      warnIfRefused(session, plan);
+      return flags.check === true && hasChanges(plan) ? exitCode.refused : exitCode.valid;
+    },
+  );
+}
+
+/** The plan itself shows drift, but not that the change is too large or deletes too much. */
+function warnIfRefused(session: Session, plan: Plan): void {
+  try {
+    prepare(clientOf(session), plan, { drift: 'keep' });
+  } catch (error) {
+    if (!(error instanceof DeliveryError)) throw error;
+    session.terminal.err(`Warning: apply would refuse this plan: ${visible(error.message)}\n`);
+  }
+}

@@ -1,0 +1,96 @@
+import type { Client } from '@skerry/client';
+import { DeliveryError, plan, readDirectory, type Plan } from '@skerry/delivery';
+import { prefixProblem } from '@skerry/protocol';
+import { InvalidArgumentError, type Command } from 'commander';
+import {
+  callOptions,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type DeadlineFlags,
+  type Session,
+} from '../command.ts';
+import { CliError, exitCode } from '../exit-code.ts';
+import { excludeOption, excluding } from '../files/exclude.ts';
+import { countOf, Spinner } from '../files/report.ts';
+import { keyOf } from '../key-text.ts';
+import { visible } from '../output.ts';
+import type { ConnectionFlags } from '../settings.ts';
+
+export interface PlanFlags extends ConnectionFlags, DeadlineFlags {
+  readonly prefix: string;
+  readonly prune?: boolean;
+  readonly exclude?: readonly string[];
+  readonly bytes?: boolean;
+  readonly showSecrets?: boolean;
+}
+
+const stepNames = { read: 'Comparing', validate: 'Validating', history: 'Reading the history' } as const;
+const detailsShownMax = 50;
+
+/** Adds the flags that `plan` and `apply` share. */
+export function withPlanFlags(command: Command): Command {
+  withWaitRegions(withDeadline(withConnection(command)));
+  command.options.find(({ long }) => long === '--output')?.choices(['json', 'markdown', 'table']);
+  return command
+    .requiredOption('--prefix <prefix>', 'the prefix of the keys; it must end with a slash', parsePrefix)
+    .option('--prune', 'delete the keys of earlier applies whose files are gone')
+    .addOption(excludeOption())
+    .option('--bytes', 'allow files that are not UTF-8 text')
+    .option('--show-secrets', 'print the values that a schema marks as secret');
+}
+
+function parsePrefix(text: string): string {
+  const prefix = keyOf(text);
+  const problem = prefixProblem(prefix);
+  if (problem !== null) throw new InvalidArgumentError(`It ${problem}.`);
+  return prefix;
+}
+
+export function clientOf({ db }: Session): Client {
+  if (db.client === undefined) throw new CliError('plan and apply need a connection to a cluster');
+  return db.client;
+}
+
+/** Reads the directory and plans it, with progress on a terminal. */
+export async function planDirectory(session: Session, directory: string, flags: PlanFlags): Promise<Plan> {
+  const { terminal } = session;
+  const client = clientOf(session);
+  const spinner = new Spinner(terminal);
+  let result: Plan;
+  try {
+    const files = readDirectory(directory, {
+      isExcluded: await excluding(flags.exclude ?? []),
+      bytes: flags.bytes === true,
+      valueBytesMax: client.limits?.valueBytesMax,
+      onProgress: (count) => spinner.show(`Reading: ${countOf(count, 'file')}`),
+    });
+    result = await plan(client, files, {
+      ...callOptions(flags, terminal),
+      prefix: flags.prefix,
+      prune: flags.prune === true,
+      onProgress: (step, count) => spinner.show(`${stepNames[step]}: ${countOf(count, 'key')}`),
+    });
+  } catch (error) {
+    throw asCliError(error);
+  } finally {
+    spinner.end();
+  }
+  if (result.region !== null && result.region !== client.home)
+    terminal.err(
+      `Warning: ${client.home} is unreachable, so this plan is for ${result.region} (use --no-failover to wait)\n`,
+    );
+  if (result.behind)
+    terminal.err('Warning: the region is behind, so this plan may lack recent writes; see skerry status\n');
+  return result;
+}
+
+/** Gives a refusal of the library its exit code, and returns any other error unchanged. */
+export function asCliError(error: unknown): unknown {
+  if (!(error instanceof DeliveryError)) return error;
+  const { code, message, details } = error;
+  if (code === 'BAD_DIRECTORY' || code === 'BAD_RECORD') return new CliError(visible(message));
+  const lines = details.slice(0, detailsShownMax).map(visible);
+  if (details.length > lines.length) lines.push(`and ${details.length - lines.length} more`);
+  return new CliError([`refused: ${visible(message)}. Nothing was changed`, ...lines].join('\n  '), exitCode.refused);
+}
