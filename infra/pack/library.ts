@@ -52,10 +52,11 @@ export async function bundleCode(
     const dir = platform === 'node' ? folder : join(folder, platform);
     const { output } = await bundle.write({ dir, format: 'esm', chunkFileNames: '[name].js', polyfillRequire: false });
     await bundle.close();
+    const ownFiles = new Set(output.map(({ fileName }) => fileName));
     for (const each of output) {
       if (each.type !== 'chunk') continue;
       for (const id of [...each.imports, ...each.dynamicImports])
-        if (!id.startsWith('node:') && !id.endsWith('.js')) taken.add(packageOf(id));
+        if (!id.startsWith('node:') && !ownFiles.has(id)) taken.add(packageOf(id));
     }
   }
   const declarations = new Declarations(packages, join(folder, 'types'), apart);

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
@@ -13,6 +13,7 @@ const vitePort = basePort + 5;
 
 const typed = `import { connect, SkerryError, type Client, type Response } from '@skerry/client';
 import { bindConfig, type Config } from '@skerry/config';
+import { apply, plan, readDirectory } from '@skerry/delivery';
 import { getLastLog, lock } from '@skerry/recipes';
 import { connect as connectToo } from 'skerry/client';
 
@@ -20,7 +21,7 @@ export async function read(db: Client): Promise<string | null> {
   const response: Response = await db.get('mode');
   return response.value;
 }
-export const all = [connect, connectToo, SkerryError, bindConfig, getLastLog, lock];
+export const all = [connect, connectToo, SkerryError, bindConfig, getLastLog, lock, apply, plan, readDirectory];
 export type Bound = Config<number>;
 // @ts-expect-error: the types are there, and no \`any\`.
 export const wrong: number = (await connect({ endpoints: [] })).get('mode');
@@ -41,7 +42,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
   beforeAll(async () => {
     await project.run(process.execPath, join(repository, 'infra', 'run.mjs'), 'pack');
     const files = tarballsIn(tarballs);
-    expect(files).toHaveLength(4);
+    expect(files).toHaveLength(5);
     await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...files);
     const dev = project.start(project.bin('skerry'), 'dev', '--nodes', '1,1', '--base-port', String(basePort));
     await new Promise<void>((resolve, reject) => {
@@ -77,6 +78,15 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     const [, text = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(repository, 'README.md'), 'utf8')) ?? [];
     project.write('app.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
     expect(await project.run(process.execPath, 'app.mjs')).toBe('slow 3\n');
+  });
+
+  test('so does the program of "Configuration from git", on the example repository', async () => {
+    const [, text = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repository, 'docs', 'git.md'), 'utf8')) ?? [];
+    cpSync(join(repository, 'examples', 'config-repo', 'config'), join(project.folder, 'config'), { recursive: true });
+    project.write('apply.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
+    await project.run(project.bin('skerry'), 'upgrade', 'finalize');
+    expect(await project.run(process.execPath, 'apply.mjs')).toContain('create shop/prod/app.yaml\n');
+    expect(await project.run(project.bin('skerry'), 'plan', 'config', '--prefix', 'shop/')).toContain('3 unchanged');
   });
 
   test.each(['nodenext', 'bundler'])(
