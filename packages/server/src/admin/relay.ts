@@ -35,6 +35,9 @@ export interface RelayOptions {
 const relayedPaths =
   /^\/(status|admin\/upgrade|admin\/backup(\/cut|\/restore)?|admin\/regions(\/[\w.-]+\/leased-keys)?)$/;
 
+/** The routes of the client API that the console reads on the admin port. */
+const consolePaths = /^\/v1\/(schemas(\/[^/]+)?|violations)$/;
+
 interface Target {
   readonly region: string;
   readonly node: string;
@@ -62,6 +65,8 @@ export function addRelay(options: RelayOptions): void {
   for (const server of [client, admin.server]) {
     const [serve] = server.listeners('request') as RequestListener[];
     server.removeAllListeners('request').on('request', (request, response) => {
+      if (server === admin.server && !own.tlsClients && isConsoleRead(request))
+        return client.emit('request', request, response);
       const target = targetOf(request.url);
       if (target === null || !relayedPaths.test(pathOf(target.rest)) || !admin.server.listening)
         return serve?.(request, response);
@@ -85,6 +90,10 @@ export function addRelay(options: RelayOptions): void {
       options.upgrade(request, socket, head);
     });
   }
+}
+
+function isConsoleRead({ method, url = '' }: IncomingMessage): boolean {
+  return (method === 'GET' || method === 'OPTIONS') && consolePaths.test(pathOf(originForm(url)));
 }
 
 function targetOf(url = ''): Target | null {
