@@ -288,6 +288,9 @@ importers:
       diff:
         specifier: 'catalog:'
         version: 9.0.0
+      lossless-json:
+        specifier: 'catalog:'
+        version: 4.3.3
       preact:
         specifier: 'catalog:'
         version: 11.3.0

@@ -48,6 +48,19 @@ export async function inspect(page: Page, name: string): Promise<void> {
   }
 }
 
+/** Reloads the page, and returns a function that reports whether the pattern has been in its DOM at any moment since. */
+export async function watchFor(page: Page, pattern: string): Promise<() => Promise<boolean>> {
+  await page.addInitScript((source) => {
+    new MutationObserver(() => {
+      const fields = [...document.querySelectorAll('textarea')].map(({ value }) => value);
+      if (new RegExp(source).test(document.documentElement.outerHTML + fields.join()))
+        Reflect.set(window, source, true);
+    }).observe(document, { subtree: true, childList: true, characterData: true, attributes: true });
+  }, pattern);
+  await page.reload();
+  return () => page.evaluate((source) => Reflect.has(window, source), pattern);
+}
+
 const pictureHeightMax = 1_700;
 
 /** Saves a screenshot for the manual, if `npm run screenshots` asked for them. */

@@ -5,8 +5,8 @@ import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from '../cli/dev-process.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
-import { inspect, openPage, takeScreenshot } from './browser.ts';
-import { fill, nasty } from './keys.ts';
+import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
+import { fill, nasty, setSchema } from './keys.ts';
 
 const basePort = await freeBasePort();
 const clientUrl = (region: number, node: number): string => `ws://127.0.0.1:${basePort + 100 * region + 10 * node}`;
@@ -81,6 +81,7 @@ describe.skipIf(chromiumPath === null)(
 
       await page.getByRole('button', { name: 'Edit' }).click();
       await page.getByRole('textbox', { name: 'Value' }).fill('{"cart": 21}');
+      await page.getByRole('button', { name: 'Review…' }).click();
       await page.getByRole('button', { name: 'Save' }).click();
       await page.getByLabel('Value', { exact: true }).getByText('"cart": 21').waitFor();
       expect((await db.get('app/settings')).value).toBe('{"cart": 21}');
@@ -88,18 +89,30 @@ describe.skipIf(chromiumPath === null)(
 
     test('what somebody else writes during an edit is shown, and not overwritten', async () => {
       await page.getByRole('button', { name: 'Edit' }).click();
-      await page.getByRole('textbox', { name: 'Value' }).fill('mine');
-      await db.set('app/settings', 'theirs');
-      const save = page.getByRole('button', { name: 'Save' });
-      // There is none any more if the page has noticed by itself.
-      await save.click({ timeout: 500 }).catch(() => {});
+      await page.getByRole('textbox', { name: 'Value' }).fill('["mine"]');
+      const review = async (): Promise<void> => {
+        await page.getByRole('button', { name: 'Review…' }).click();
+        await page.getByLabel('Effect of the edit').waitFor();
+      };
+      await review();
+      // A hidden page does not poll, so only the condition of the write can notice the change.
+      await page.evaluate(() => void Object.defineProperty(document, 'hidden', { value: true, configurable: true }));
+      try {
+        await db.set('app/settings', 'theirs');
+        await page.getByRole('button', { name: 'Save' }).click();
+        await page.getByText('The edit was not saved because the key changed').waitFor();
+      } finally {
+        await page.evaluate(() => Reflect.deleteProperty(document, 'hidden'));
+      }
       const between = page.getByRole('alert').filter({ hasText: 'The key changed while you were editing' });
       await between.getByText('theirs').waitFor();
       expect((await db.get('app/settings')).value).toBe('theirs');
       await page.getByRole('button', { name: 'Keep my edit' }).click();
-      await save.click();
+      await review();
+      await page.getByLabel('Effect of the edit').locator('del').getByText('theirs').waitFor();
+      await page.getByRole('button', { name: 'Save' }).click();
       await page.getByLabel('Value', { exact: true }).getByText('mine').waitFor();
-      expect((await db.get('app/settings')).value).toBe('mine');
+      expect((await db.get('app/settings')).value).toBe('["mine"]');
     });
 
     test.each(nasty)('a value that is $what is shown as what it is', async ({ key, shows }) => {
@@ -147,7 +160,8 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('New key').click();
       await page.getByRole('textbox', { name: 'Name' }).fill('made/here');
       await page.getByRole('textbox', { name: 'Value' }).fill('now');
-      await page.getByRole('button', { name: 'Create' }).click();
+      await page.getByRole('button', { name: 'Review…' }).click();
+      await page.getByRole('button', { name: 'Save' }).click();
       await page.getByRole('heading', { name: 'made/here' }).waitFor();
       await page.getByRole('button', { name: 'Delete…' }).click();
       await page.getByRole('button', { name: 'Delete', exact: true }).click();
@@ -169,6 +183,22 @@ describe.skipIf(chromiumPath === null)(
       await page.getByRole('button', { name: 'Restore discarded write' }).click();
       await page.getByText('The write was restored').waitFor();
       expect((await db.get('app/mode')).value).toBe('from one');
+    });
+
+    test('the conflicts and the regions of a secret key show no value until asked', async () => {
+      await setSchema(clientUrl(1, 1), 'modes', { keys: ['app/mode'], format: 'text', secret: true });
+      await page.goto(`${address}#/keys/app%2Fmode`);
+      const wasShown = await watchFor(page, 'from one|from two');
+      await page.getByRole('region', { name: 'Discarded writes' }).getByText('hidden').first().waitFor();
+      await expect.poll(() => page.getByRole('table').getByText('hidden').count(), { timeout: 10_000 }).toBe(6);
+      await view('Conflicts');
+      await page.getByRole('heading', { name: 'Conflicts' }).waitFor();
+      await page.getByText('lost to').first().click();
+      await page.getByRole('button', { name: 'Restore discarded write' }).waitFor();
+      expect(await wasShown()).toBe(false);
+      await page.getByRole('button', { name: 'Show secret value' }).click();
+      await page.getByText('the register “from one”').waitFor();
+      expect(await wasShown()).toBe(true);
     });
 
     test('traffic is shown without any other program', async () => {
@@ -295,6 +325,8 @@ describe.skipIf(chromiumPath === null)(
       await page.goto(`${address}#/nodes/region-1%2Fregion-1-2`);
       await shows('Leader elections');
       await inspect(page, 'node');
+      await view('Schemas');
+      await shows('0 violations in 1 checked value.');
       await view('Events');
       await shows(/region-1-1 became unreachable from region-1-/);
       // This happened before the page was opened.

@@ -1,4 +1,5 @@
 import type { Client } from '@skerry/client';
+import type { HttpSchemaBody } from '@skerry/protocol';
 import { until } from '../../../packages/server/src/testing/until.ts';
 
 /** Values that a careless page would run, turn around, or choke on; and what it has to show of each. */
@@ -51,4 +52,21 @@ export async function fill(db: Client): Promise<void> {
     ...nasty.map(({ key, value }) => db.set(key, value)),
     ...Array.from({ length: 300 }, (_, i) => db.set(`users/${String(i).padStart(6, '0')}/name`, `user ${i}`)),
   ]);
+}
+
+/** Sets a schema, whatever values are stored. */
+export async function setSchema(
+  clientUrl: string,
+  name: string,
+  { token, ...body }: HttpSchemaBody & { readonly token?: string },
+): Promise<void> {
+  const response = await fetch(new URL(`/v1/schemas/${name}?allowExisting=true`, clientUrl.replace(/^ws/, 'http')), {
+    method: 'PUT',
+    headers: {
+      'content-type': 'application/json',
+      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+    },
+    body: JSON.stringify(body),
+  });
+  if (!response.ok) throw new Error(await response.text());
 }

@@ -6,6 +6,8 @@ import { Store } from './store.ts';
 
 const everyMs = 1_000;
 const timeoutMs = 3_000;
+/** Validating a page of stored values can take seconds. */
+const clientApiTimeoutMs = 30_000;
 /** Responses that arrive within this time cause one redraw. */
 const batchMs = 100;
 
@@ -62,6 +64,15 @@ export class Nodes {
     return request(new URL(path, this.adminAddress(node)), body);
   }
 
+  /** Reads a route of the client API that the admin port serves too. With `tlsClients`, only the client port serves it. */
+  async readClientApi<T>(node: NodeFact, path: string): Promise<T> {
+    const init = { signal: AbortSignal.timeout(clientApiTimeoutMs) };
+    const response = await access.request(new URL(path, this.adminAddress(node)), init);
+    if (response.status !== 404 || !node.clientUrl.startsWith('wss:')) return resultOf(response);
+    const direct = access.request(new URL(path, node.clientUrl.replace('wss:', 'https:')), init);
+    return resultOf(await direct.catch(() => response));
+  }
+
   /** `node` is null for the page's own address, until the console knows which node that is. */
   async #poll(node: NodeFact | null): Promise<void> {
     const id = node?.id ?? null;
@@ -115,9 +126,14 @@ async function request<T>(url: URL, body?: object): Promise<T> {
     body === undefined
       ? { signal: AbortSignal.timeout(timeoutMs) }
       : { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  const response = await access.request(url, init);
+  return resultOf(await access.request(url, init));
+}
+
+async function resultOf<T>(response: Response): Promise<T> {
   const result = (await response.json()) as T & { readonly detail?: string; readonly title?: string };
   if (!response.ok)
-    throw new RefusedError(result.detail ?? result.title ?? `${url.host} returned HTTP ${response.status}`);
+    throw new RefusedError(
+      result.detail ?? result.title ?? `${new URL(response.url).host} returned HTTP ${response.status}`,
+    );
   return result;
 }

@@ -1,4 +1,4 @@
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { goTo } from '../io/route.ts';
 
 interface FilterProps {
@@ -8,10 +8,12 @@ interface FilterProps {
   readonly region: string;
   readonly prefix: string;
   readonly setPrefix: (prefix: string) => void;
+  /** Further filters. */
+  readonly children?: ComponentChildren;
 }
 
 /** Selects a region and a key prefix. */
-export function RegionFilter({ view, regions, region, prefix, setPrefix }: FilterProps): JSX.Element {
+export function RegionFilter({ view, regions, region, prefix, setPrefix, children }: FilterProps): JSX.Element {
   return (
     <p class="buttons">
       <label>
@@ -32,6 +34,7 @@ export function RegionFilter({ view, regions, region, prefix, setPrefix }: Filte
           onInput={({ currentTarget }) => setPrefix(currentTarget.value)}
         />
       </label>
+      {children}
     </p>
   );
 }

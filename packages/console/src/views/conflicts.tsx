@@ -1,6 +1,7 @@
-import type { Conflict, ConflictPage } from '@skerry/client';
+import type { Client, Conflict, ConflictPage } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { secretKeys } from '../io/validation.ts';
 import { guideOf, regionNames } from '../model/cluster.ts';
 import { useAsked } from '../parts/asked.ts';
 import { RegionFilter } from '../parts/region-filter.tsx';
@@ -14,6 +15,7 @@ const pageRecords = 25;
 
 interface Ledger {
   readonly records: readonly Conflict<Uint8Array>[];
+  readonly secrets: ReadonlySet<string>;
   readonly hasMore: boolean;
 }
 
@@ -24,23 +26,7 @@ export function ConflictsView({ cluster, databases, rest }: ViewProps): JSX.Elem
   const [prefix, setPrefix] = useState('');
   const [count, setCount] = useState(pageRecords);
   const asked = useAsked(
-    async (): Promise<Ledger> => {
-      const db = await databases.ofRegion(region);
-      const records: Conflict<Uint8Array>[] = [];
-      let before: string | null = null;
-      do {
-        const page: ConflictPage<Uint8Array> = await db.conflicts(prefix, {
-          as: 'bytes',
-          limit: pageRecords,
-          blocking: false,
-          timeoutMs: 3_000,
-          ...(before === null ? {} : { before }),
-        });
-        records.push(...page.entries);
-        before = page.next;
-      } while (before !== null && records.length < count);
-      return { records, hasMore: before !== null };
-    },
+    async () => readLedger(await databases.ofRegion(region), prefix, count),
     [region, prefix, count],
     { everyMs },
   );
@@ -67,7 +53,13 @@ export function ConflictsView({ cluster, databases, rest }: ViewProps): JSX.Elem
                 ? `The ledger has no conflicts${prefix === '' ? '' : ' for this prefix'}.`
                 : `${countText(asked.value.records.length, 'record')}${asked.value.hasMore ? ' shown, older records available' : ''}. The list updates automatically.`}
             </p>
-            <Records records={asked.value.records} region={region} databases={databases} withKeys />
+            <Records
+              records={asked.value.records}
+              secrets={asked.value.secrets}
+              region={region}
+              databases={databases}
+              withKeys
+            />
             {asked.value.hasMore && (
               <button type="button" onClick={() => setCount(count + pageRecords)}>
                 Show older records
@@ -78,4 +70,22 @@ export function ConflictsView({ cluster, databases, rest }: ViewProps): JSX.Elem
       </section>
     </>
   );
+}
+
+async function readLedger(db: Client, prefix: string, count: number): Promise<Ledger> {
+  const records: Conflict<Uint8Array>[] = [];
+  let before: string | null = null;
+  do {
+    const page: ConflictPage<Uint8Array> = await db.conflicts(prefix, {
+      as: 'bytes',
+      limit: pageRecords,
+      blocking: false,
+      timeoutMs: 3_000,
+      ...(before === null ? {} : { before }),
+    });
+    records.push(...page.entries);
+    before = page.next;
+  } while (before !== null && records.length < count);
+  const keys = records.map(({ key }) => key);
+  return { records, secrets: await secretKeys(db, keys), hasMore: before !== null };
 }

@@ -7,6 +7,7 @@ import { linkTo } from '../../io/route.ts';
 import { storyOf } from '../../model/story.ts';
 import { lineOf } from '../../model/views.ts';
 import { whyOf } from '../../parts/asked.ts';
+import { InlineSecret, Secret } from '../../parts/secret.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { timeText } from '../../model/text.ts';
 import { outcomeTexts } from '../keys/outcome.ts';
@@ -15,6 +16,8 @@ type Record = Conflict<Uint8Array>;
 
 interface RecordsProps {
   readonly records: readonly Record[];
+  /** The keys whose values are secret. */
+  readonly secrets: ReadonlySet<string>;
   /** Whose ledger it is. */
   readonly region: string;
   readonly databases: Databases;
@@ -36,6 +39,14 @@ export function Records({ records, withKeys = false, ...rest }: RecordsProps): J
 
 function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Element {
   const [isOpen, setOpen] = useState(false);
+  const preview = (view: Record['loser']): JSX.Element | string =>
+    view === null ? (
+      'a delete'
+    ) : (
+      <InlineSecret name={record.key} isSecret={rest.secrets.has(record.key)}>
+        <Preview text={lineOf(view)} lengthMax={40} />
+      </InlineSecret>
+    );
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
@@ -48,8 +59,7 @@ function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Elemen
             {': '}
           </>
         )}
-        <Preview text={record.loser === null ? 'a delete' : lineOf(record.loser)} lengthMax={40} /> lost to{' '}
-        <Preview text={record.winner === null ? 'a delete' : lineOf(record.winner)} lengthMax={40} />
+        {preview(record.loser)} lost to {preview(record.winner)}
       </summary>
       {isOpen && <Explained record={record} withKeys={withKeys} {...rest} />}
     </details>
@@ -58,7 +68,7 @@ function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Elemen
 
 type ExplainedProps = Omit<RecordsProps, 'records'> & { readonly record: Record };
 
-function Explained({ record, region, databases, withKeys = false }: ExplainedProps): JSX.Element {
+function Explained({ record, secrets, region, databases, withKeys = false }: ExplainedProps): JSX.Element {
   const [said, setSaid] = useState('');
   const { lost, to, why } = storyOf(record);
   const hindrance = whyNotRestored(record);
@@ -77,18 +87,20 @@ function Explained({ record, region, databases, withKeys = false }: ExplainedPro
   };
   return (
     <div class="explained">
-      <dl class="facts">
-        <dt>Discarded</dt>
-        <dd>
-          <Shown text={lost} />
-        </dd>
-        <dt>Winner</dt>
-        <dd>
-          <Shown text={to} />
-        </dd>
-        <dt>Reason</dt>
-        <dd>{why}</dd>
-      </dl>
+      <Secret name={record.key} isSecret={secrets.has(record.key)}>
+        <dl class="facts">
+          <dt>Discarded</dt>
+          <dd>
+            <Shown text={lost} />
+          </dd>
+          <dt>Winner</dt>
+          <dd>
+            <Shown text={to} />
+          </dd>
+          <dt>Reason</dt>
+          <dd>{why}</dd>
+        </dl>
+      </Secret>
       <p class="buttons">
         {hindrance === null && (
           <button type="button" onClick={() => void again()}>

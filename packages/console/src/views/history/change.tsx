@@ -8,6 +8,7 @@ import { contentOf } from '../../model/value.ts';
 import { lineOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { ContentOf } from '../../parts/content.tsx';
+import { InlineSecret, Secret } from '../../parts/secret.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
 import { Diff } from './diff.tsx';
@@ -15,8 +16,9 @@ import { Rollback } from './rollback.tsx';
 
 interface ChangeProps {
   readonly change: Change<Uint8Array>;
-  /** No later change of the key is listed. */
+  /** The key has no later change. */
   readonly isLatest: boolean;
+  readonly isSecret: boolean;
   readonly showsKey: boolean;
   readonly region: string;
   readonly databases: Databases;
@@ -25,7 +27,7 @@ interface ChangeProps {
 
 /** One line of history, which opens to show its diff and a rollback button. */
 export function ChangeLine(props: ChangeProps): JSX.Element {
-  const { change, showsKey } = props;
+  const { change, showsKey, isSecret } = props;
   const { revision, time, key, value, author, region, message, baseline } = change;
   const [isOpen, setOpen] = useState(false);
   const byline = [author === null ? '' : `by ${author}`, region === null ? '' : `in ${region}`].join(' ').trim();
@@ -41,9 +43,11 @@ export function ChangeLine(props: ChangeProps): JSX.Element {
           {value === null ? (
             <State tone={change.purged ? 'quiet' : 'wrong'}>{change.purged ? 'purged' : 'deleted'}</State>
           ) : (
-            <code>
-              <Preview text={lineOf({ type: 'register', value })} />
-            </code>
+            <InlineSecret name={key} isSecret={isSecret}>
+              <code>
+                <Preview text={lineOf({ type: 'register', value })} />
+              </code>
+            </InlineSecret>
           )}
         </span>
         <span class="hint about">
@@ -71,7 +75,7 @@ export function ChangeLine(props: ChangeProps): JSX.Element {
   );
 }
 
-function Details({ change, isLatest, showsKey, region, databases, onWritten }: ChangeProps): JSX.Element {
+function Details({ change, isLatest, isSecret, showsKey, region, databases, onWritten }: ChangeProps): JSX.Element {
   const { key, revision, value, purged, baseline } = change;
   const previous = useAsked(() => valueBefore(change, databases, region), [key, revision, purged]);
   const known = previous.state === 'here' ? previous.value : null;
@@ -82,16 +86,18 @@ function Details({ change, isLatest, showsKey, region, databases, onWritten }: C
       {previous.state === 'waiting' && <p class="hint">Reading the previous value…</p>}
       {previous.state === 'failed' && <p role="alert">The previous value cannot be read: {previous.why}.</p>}
       {purged && <p class="hint">This value was purged.</p>}
-      {!purged && known !== null && <Diff label={`Diff of revision ${revision}`} from={known.value} to={value} />}
-      {!purged && previous.state === 'here' && known === null && (
-        <>
-          <p class="hint">The previous value {baseline ? 'is not in the history' : 'was purged or has expired'}.</p>
-          {value !== null && <ContentOf content={contentOf(value)} />}
-        </>
-      )}
+      <Secret name={key} isSecret={isSecret && !purged}>
+        {!purged && known !== null && <Diff label={`Diff of revision ${revision}`} from={known.value} to={value} />}
+        {!purged && previous.state === 'here' && known === null && (
+          <>
+            <p class="hint">The previous value {baseline ? 'is not in the history' : 'was purged or has expired'}.</p>
+            {value !== null && <ContentOf content={contentOf(value)} />}
+          </>
+        )}
+      </Secret>
       {(isUndo ? known !== null : !purged) && (
         <Rollback
-          {...{ region, databases, onWritten }}
+          {...{ isSecret, region, databases, onWritten }}
           name={key}
           revision={isUndo ? revision - 1 : revision}
           message={`rollback ${isUndo ? 'of' : 'to'} revision ${revision}`}

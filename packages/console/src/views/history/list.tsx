@@ -1,7 +1,8 @@
-import { SkerryError, type Change, type Client } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
+import { type ChangeFilter, readChanges } from '../../io/changes.ts';
 import type { Databases } from '../../io/databases.ts';
+import { countText } from '../../model/text.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { ChangeLine } from './change.tsx';
 
@@ -9,6 +10,7 @@ interface ListProps {
   /** A key, or with `isPrefix` a prefix. */
   readonly name: string;
   readonly isPrefix: boolean;
+  readonly filter?: ChangeFilter;
   /** The number of changes shown at first, and added by "Show older changes". */
   readonly pageChanges: number;
   readonly region: string;
@@ -16,22 +18,28 @@ interface ListProps {
   readonly onWritten?: () => void;
 }
 
-interface Changes {
-  readonly entries: readonly Change<Uint8Array>[];
-  readonly hasMore: boolean;
-  readonly hasConflicts: boolean;
-}
-
 const everyMs = 2_000;
+/** A list that needed a long search is refreshed less often. */
+const restMsPerScannedChange = 4;
 
 /** The changes of a key or prefix, newest first. The list is not refreshed while a change is open, so that it cannot scroll away. */
-export function ChangeList({ name, isPrefix, pageChanges, region, databases, onWritten }: ListProps): JSX.Element {
+export function ChangeList(props: ListProps): JSX.Element {
+  const { name, isPrefix, filter, pageChanges, region, databases, onWritten } = props;
   const [count, setCount] = useState(pageChanges);
   const list = useRef<HTMLUListElement>(null);
+  const restsUntilMs = useRef(0);
   const asked = useAsked(
-    async () => readChanges(await databases.ofRegion(region), name, { prefix: isPrefix, count }),
+    async () => {
+      const changes = await readChanges(await databases.ofRegion(region), { name, isPrefix, count, filter });
+      restsUntilMs.current = Date.now() + (changes?.scanned ?? 0) * restMsPerScannedChange;
+      return changes;
+    },
     [name, region],
-    { everyMs, again: count, isPaused: () => list.current?.querySelector('details[open]') != null },
+    {
+      everyMs,
+      again: count,
+      isPaused: () => Date.now() < restsUntilMs.current || list.current?.querySelector('details[open]') != null,
+    },
   );
   if (asked.state === 'waiting') return <p class="hint">Reading the history…</p>;
   if (asked.state === 'failed') return <p role="alert">The history cannot be read: {asked.why}.</p>;
@@ -41,7 +49,7 @@ export function ChangeList({ name, isPrefix, pageChanges, region, databases, onW
         History is off in {region}. To record changes from now on, run: <code>skerry history enable</code>
       </p>
     );
-  const { entries, hasMore, hasConflicts } = asked.value;
+  const { entries, scanned, hasMore, hasConflicts } = asked.value;
   const afterWrite = (): void => {
     // This reloads the list, with room for both the new change and the open one.
     setCount((shown) => shown + 1);
@@ -49,13 +57,13 @@ export function ChangeList({ name, isPrefix, pageChanges, region, databases, onW
   };
   return (
     <>
-      {entries.length === 0 && <p>No changes are recorded. History covers only registers.</p>}
+      {scanned === 0 && <p>No changes are recorded. History covers only registers.</p>}
+      {scanned > 0 && entries.length === 0 && !hasMore && <p>No changes match the filters.</p>}
       <ul class="records changes" ref={list}>
-        {entries.map((change) => (
+        {entries.map(({ change, isLatest, isSecret }) => (
           <li key={`${change.revision} ${change.key}`}>
             <ChangeLine
-              {...{ change, region, databases }}
-              isLatest={entries.find(({ key }) => key === change.key) === change}
+              {...{ change, isLatest, isSecret, region, databases }}
               showsKey={isPrefix}
               onWritten={afterWrite}
             />
@@ -63,6 +71,9 @@ export function ChangeList({ name, isPrefix, pageChanges, region, databases, onW
         ))}
       </ul>
       {hasConflicts && <p class="hint">Other writes to this key lost a merge. They are under "Discarded writes".</p>}
+      {hasMore && entries.length < count && (
+        <p class="hint">Only the last {countText(scanned, 'change')} were searched.</p>
+      )}
       {hasMore && (
         <button type="button" onClick={() => setCount(count + pageChanges)}>
           Show older changes
@@ -70,28 +81,4 @@ export function ChangeList({ name, isPrefix, pageChanges, region, databases, onW
       )}
     </>
   );
-}
-
-/** Returns null if history is off. The reads are local, so that history stays visible without a quorum. */
-async function readChanges(
-  db: Client,
-  name: string,
-  { prefix, count }: { readonly prefix: boolean; readonly count: number },
-): Promise<Changes | null> {
-  const options = { prefix, as: 'bytes', consistent: false, blocking: false, timeoutMs: 5_000 } as const;
-  try {
-    const first = await db.history(name, { ...options, limit: count });
-    const entries = [...first.entries];
-    let before = first.next;
-    // Large values make pages shorter.
-    while (before !== null && entries.length < count) {
-      const page = await db.history(name, { ...options, before, limit: count - entries.length });
-      entries.push(...page.entries);
-      before = page.next;
-    }
-    return { entries, hasMore: before !== null, hasConflicts: first.conflicts };
-  } catch (error) {
-    if (error instanceof SkerryError && error.code === 'HISTORY_DISABLED') return null;
-    throw error;
-  }
 }

@@ -3,11 +3,14 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { whyOf } from '../../parts/asked.ts';
+import { Secret } from '../../parts/secret.tsx';
+import { ManagedWarning } from '../keys/editor/managed.tsx';
 import { outcomeTexts } from '../keys/outcome.ts';
 import { Diff } from './diff.tsx';
 
 interface RollbackProps {
   readonly name: string;
+  readonly isSecret: boolean;
   readonly revision: number;
   readonly label: string;
   /** For the history. */
@@ -26,7 +29,8 @@ const texts = {
 };
 
 /** Shows what a rollback would change, and then writes it only if the key still has the version that the user saw. */
-export function Rollback({ name, revision, label, message, region, databases, onWritten }: RollbackProps): JSX.Element {
+export function Rollback(props: RollbackProps): JSX.Element {
+  const { name, isSecret, revision, label, message, region, databases, onWritten } = props;
   const [plan, setPlan] = useState<Difference<Uint8Array> | null>(null);
   const [status, setStatus] = useState('');
   const preview = async (): Promise<string> => {
@@ -59,7 +63,10 @@ export function Rollback({ name, revision, label, message, region, databases, on
               ? 'Delete this key in all regions?'
               : 'Change the current value in all regions like this?'}
           </p>
-          <Diff label="Effect of the rollback" from={plan.from} to={plan.to} />
+          <ManagedWarning name={name} database={() => databases.ofRegion(region)} />
+          <Secret name={name} isSecret={isSecret}>
+            <Diff label="Effect of the rollback" from={plan.from} to={plan.to} />
+          </Secret>
           <p class="buttons">
             <button type="button" class="main" onClick={() => report(write(plan.version))}>
               Roll back

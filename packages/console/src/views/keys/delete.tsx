@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { whyOf } from '../../parts/asked.ts';
+import { ManagedWarning } from './editor/managed.tsx';
 import type { OpenKey } from './open-key.ts';
 import { outcomeTexts } from './outcome.ts';
 
@@ -42,6 +43,7 @@ export function Delete({
         </button>
       ) : (
         <>
+          <ManagedWarning name={name} database={() => databases.ofRegion(region)} />
           <span>Delete this key in all regions?</span>
           <button type="button" class="danger" onClick={() => void remove()}>
             Delete

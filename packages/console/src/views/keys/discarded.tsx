@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { conflictsOf } from '../../io/keys.ts';
+import { secretKeys } from '../../io/validation.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { Records } from '../conflicts/records.tsx';
 
@@ -15,19 +16,25 @@ interface DiscardedProps {
 /** What merges have discarded of this key. */
 export function DiscardedWrites({ name, region, databases, title = 'Discarded writes' }: DiscardedProps): JSX.Element {
   const id = useId();
-  const asked = useAsked(async () => conflictsOf(await databases.ofRegion(region), name), [name, region], {
-    everyMs: 2_000,
-  });
+  const asked = useAsked(
+    async () => {
+      const db = await databases.ofRegion(region);
+      const records = await conflictsOf(db, name);
+      return { records, secrets: await secretKeys(db, records.length === 0 ? [] : [name]) };
+    },
+    [name, region],
+    { everyMs: 2_000 },
+  );
   return (
     <section class="card" aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
       {asked.state === 'waiting' && <p class="hint">Reading the ledger…</p>}
       {asked.state === 'failed' && <p role="alert">The conflict ledger cannot be read: {asked.why}.</p>}
       {asked.state === 'here' &&
-        (asked.value.length === 0 ? (
+        (asked.value.records.length === 0 ? (
           <p>The conflict ledger of {region} has no records for this key.</p>
         ) : (
-          <Records records={asked.value} region={region} databases={databases} />
+          <Records {...asked.value} region={region} databases={databases} />
         ))}
     </section>
   );

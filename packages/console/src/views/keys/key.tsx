@@ -1,8 +1,9 @@
-import type { Entry } from '@skerry/client';
+import type { Client, Entry } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { readKey } from '../../io/keys.ts';
+import { isSecretKey } from '../../io/validation.ts';
 import type { Cluster } from '../../model/cluster.ts';
 import { typeNameOf, viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
@@ -30,11 +31,8 @@ export function KeyView({ name, region, cluster, databases, onGone }: KeyProps):
   const asked = useAsked(
     async () => {
       const db = await databases.ofRegion(region);
-      try {
-        return { entry: await readKey(db, name, true), isCommitted: true };
-      } catch {
-        return { entry: await readKey(db, name, false), isCommitted: false };
-      }
+      const [read, isSecret] = await Promise.all([readCommittedOrLocal(db, name), isSecretKey(db, name)]);
+      return { ...read, isSecret };
     },
     [name, region],
     { everyMs, again: reads },
@@ -55,9 +53,9 @@ export function KeyView({ name, region, cluster, databases, onGone }: KeyProps):
               </p>
             )}
             <Facts entry={asked.value.entry} />
-            <Value {...{ name, region, databases, refresh, entry: asked.value.entry }} />
+            <Value {...{ name, region, databases, refresh, ...asked.value }} />
             {asked.value.entry !== null && (
-              <Delete {...{ name, region, databases, refresh, entry: asked.value.entry }} onGone={onGone} />
+              <Delete {...{ name, region, databases, refresh, ...asked.value }} onGone={onGone} />
             )}
           </>
         )}
@@ -77,6 +75,17 @@ export function KeyView({ name, region, cluster, databases, onGone }: KeyProps):
       <DiscardedWrites name={name} region={region} databases={databases} />
     </div>
   );
+}
+
+async function readCommittedOrLocal(
+  db: Client,
+  key: string,
+): Promise<{ readonly entry: Entry<Uint8Array> | null; readonly isCommitted: boolean }> {
+  try {
+    return { entry: await readKey(db, key, true), isCommitted: true };
+  } catch {
+    return { entry: await readKey(db, key, false), isCommitted: false };
+  }
 }
 
 function Facts({ entry }: { readonly entry: Entry<Uint8Array> | null }): JSX.Element {

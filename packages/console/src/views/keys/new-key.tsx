@@ -1,56 +1,52 @@
 import type { Client } from '@skerry/client';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { whyOf } from '../../parts/asked.ts';
-import { fieldOf } from '../../parts/field.ts';
-import { outcomeTexts } from './outcome.ts';
+import { useRef, useState } from 'preact/hooks';
+import { Shown } from '../../parts/shown.tsx';
+import { type Draft, saveDraft } from './editor/draft.ts';
+import { Editor } from './editor/editor.tsx';
 
 interface NewKeyProps {
   readonly database: () => Promise<Client>;
   readonly onMade: (key: string) => void;
 }
 
+const empty: Draft = { key: '', base: null, text: '', isWindows: false, message: '' };
+
 /** Creates a key if there is none of that name. */
 export function NewKey({ database, onMade }: NewKeyProps): JSX.Element {
-  const [problem, setProblem] = useState('');
-  const make = async (form: HTMLFormElement): Promise<void> => {
-    const [key, value] = [fieldOf(form, 'key'), fieldOf(form, 'value')];
-    setProblem('');
-    try {
-      const {
-        valid,
-        outcome,
-        value: there,
-      } = await (await database()).swap(key, value, null, { blocking: false, timeoutMs: 5_000 });
-      if (outcome === 'notApplied' || outcome === 'undecided') return setProblem(outcomeTexts[outcome]);
-      if (!valid)
-        return setProblem(
-          there === null ? 'The write was rejected.' : 'The key already exists. Select it to edit its value.',
-        );
-      form.reset();
-      onMade(key);
-    } catch (error) {
-      setProblem(whyOf(error));
-    }
+  const [draft, setDraft] = useState(empty);
+  const [isOpen, setOpen] = useState(false);
+  const summary = useRef<HTMLElement>(null);
+  const close = (): void => {
+    setDraft(empty);
+    setOpen(false);
+    summary.current?.focus();
   };
+  const save = async (): Promise<void> => {
+    if (!(await saveDraft(await database(), draft)))
+      throw new Error('The key already exists. Select it to edit its value.');
+    close();
+    onMade(draft.key);
+  };
+  const nameField = (
+    <label>
+      Name
+      <input
+        type="text"
+        value={draft.key}
+        required
+        autocomplete="off"
+        spellcheck={false}
+        onInput={({ currentTarget }) => setDraft({ ...draft, key: currentTarget.value })}
+      />
+    </label>
+  );
   return (
-    <details class="new">
-      <summary>New key</summary>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void make(event.currentTarget);
-        }}
-      >
-        <label>
-          Name <input name="key" required autocomplete="off" spellcheck={false} />
-        </label>
-        <label>
-          Value <textarea name="value" rows={2} spellcheck={false} />
-        </label>
-        <button type="submit">Create</button>
-        {problem !== '' && <p role="alert">{problem}</p>}
-      </form>
+    <details class="new" open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary ref={summary}>
+        New key <Shown text={draft.key} />
+      </summary>
+      {isOpen && <Editor {...{ draft, database, save, nameField }} onChange={setDraft} onCancel={close} />}
     </details>
   );
 }

@@ -8,6 +8,7 @@ export interface OpenKey {
   readonly databases: Databases;
   /** null: there is no such key. */
   readonly entry: Entry<Uint8Array> | null;
+  readonly isSecret: boolean;
   /** Reads the key again. */
   readonly refresh: () => void;
 }

@@ -1,8 +1,10 @@
+import type { View } from '@skerry/client';
 import type { JSX } from 'preact';
 import { contentOf } from '../../model/value.ts';
 import { viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { ContentOf } from '../../parts/content.tsx';
+import { Secret } from '../../parts/secret.tsx';
 import { numberText } from '../../model/text.ts';
 import type { OpenKey } from './open-key.ts';
 import { BoundedCounterEditor, CounterEditor, FlagEditor, MultiEditor, SetEditor } from './merging.tsx';
@@ -11,11 +13,16 @@ import { RegisterEditor } from './register.tsx';
 /** The value by its type, with what can be done to it. */
 export function Value(open: OpenKey): JSX.Element {
   const view = viewOf(open.entry);
-  switch (view?.type) {
-    case undefined:
-      return <RegisterEditor {...open} shown={null} />;
-    case 'register':
-      return <RegisterEditor {...open} shown={view.value} />;
+  if (view === null || view.type === 'register') return <RegisterEditor {...open} />;
+  return (
+    <Secret name={open.name} isSecret={open.isSecret}>
+      {mergingValue(open, view)}
+    </Secret>
+  );
+}
+
+function mergingValue(open: OpenKey, view: Exclude<View<Uint8Array>, { readonly type: 'register' }>): JSX.Element {
+  switch (view.type) {
     case 'counter':
       return view.actual?.type === 'boundedCounter' ? (
         <BoundedCounterEditor {...open} total={view.total} shares={view.actual.regions} />

@@ -1,10 +1,13 @@
+import type { Client } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { readKey } from '../../io/keys.ts';
+import { isSecretKey } from '../../io/validation.ts';
 import { answers, type Cluster, regionNames } from '../../model/cluster.ts';
 import { lineOf, viewOf } from '../../model/views.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
+import { InlineSecret } from '../../parts/secret.tsx';
 import { Preview } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
@@ -22,9 +25,10 @@ interface WhereaboutsProps {
 /** One view of the key. */
 interface Sight {
   readonly where: string;
-  readonly what: string;
+  readonly what: 'committed' | 'local view';
   readonly line: string | null;
   readonly version: string | null;
+  readonly isSecret: boolean;
   readonly problem: string | null;
 }
 
@@ -43,44 +47,30 @@ export function Whereabouts({
   const regions = regionNames(cluster).toSorted((a, b) => Number(b === region) - Number(a === region));
   const nodes = cluster.nodes.filter((node) => node.region === region && answers(node));
   const committed = async (where: string): Promise<Sight> =>
-    look({ where, what: 'committed' }, async () => {
+    look({ where, what: 'committed' }, name, async () => {
       // Connecting to a dead region would delay the whole table until the connection times out.
       if (!cluster.nodes.some((node) => node.region === where && answers(node))) throw new Error('unreachable');
-      return readKey(await databases.ofRegion(where), name, true);
+      return databases.ofRegion(where);
     });
   const asked = useAsked(
     async () => {
       const [own = region, ...others] = regions;
       return Promise.all([
         committed(own),
-        ...nodes.map((node) =>
-          look({ where: node.name, what: 'local view' }, async () =>
-            readKey(await databases.ofNode(node), name, false),
-          ),
-        ),
+        ...nodes.map((node) => look({ where: node.name, what: 'local view' }, name, () => databases.ofNode(node))),
         ...others.map(committed),
       ]);
     },
     [name, region],
     { everyMs, again: `${nodes.length} ${writes}` },
   );
-  const reference = asked.state === 'here' ? asked.value[0] : undefined;
-  const columns: Column<Sight>[] = [
-    { heading: 'Location', cell: ({ where }) => where },
-    { heading: 'View', cell: ({ what }) => what },
-    {
-      heading: 'Value',
-      cell: ({ line, problem }) => (line === null ? <State tone="soon">{problem}</State> : <Preview text={line} />),
-    },
-    { heading: 'Version', cell: (sight) => (reference === undefined ? null : sameness(sight, reference)) },
-  ];
   return (
     <section class="card" aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
       {asked.state === 'here' ? (
         <Table
           caption={`${name} as each region and node sees it`}
-          columns={columns}
+          columns={columnsOf(name, asked.value)}
           rows={asked.value}
           keyOf={({ where, what }) => `${where} ${what}`}
         />
@@ -91,15 +81,39 @@ export function Whereabouts({
   );
 }
 
+function columnsOf(name: string, sights: readonly Sight[]): Column<Sight>[] {
+  const [reference] = sights;
+  // A region that is cut off may not know the schema yet.
+  const isSecret = sights.some((sight) => sight.isSecret);
+  return [
+    { heading: 'Location', cell: ({ where }) => where },
+    { heading: 'View', cell: ({ what }) => what },
+    {
+      heading: 'Value',
+      cell: ({ line, version, problem }) =>
+        line === null ? (
+          <State tone="soon">{problem}</State>
+        ) : (
+          <InlineSecret name={name} isSecret={isSecret && version !== null}>
+            <Preview text={line} />
+          </InlineSecret>
+        ),
+    },
+    { heading: 'Version', cell: (sight) => (reference === undefined ? null : sameness(sight, reference)) },
+  ];
+}
+
 async function look(
   { where, what }: Pick<Sight, 'where' | 'what'>,
-  read: () => ReturnType<typeof readKey>,
+  key: string,
+  database: () => Promise<Client>,
 ): Promise<Sight> {
   try {
-    const entry = await read();
-    return { where, what, line: lineOf(viewOf(entry)), version: entry?.version ?? null, problem: null };
+    const db = await database();
+    const [entry, isSecret] = await Promise.all([readKey(db, key, what === 'committed'), isSecretKey(db, key)]);
+    return { where, what, line: lineOf(viewOf(entry)), version: entry?.version ?? null, isSecret, problem: null };
   } catch (error) {
-    return { where, what, line: null, version: null, problem: whyOf(error) };
+    return { where, what, line: null, version: null, isSecret: false, problem: whyOf(error) };
   }
 }
 

@@ -1,0 +1,48 @@
+import type { Violation } from '@skerry/client';
+import type { Nodes } from './nodes.ts';
+
+export interface SchemaSummary {
+  readonly name: string;
+  readonly keys: readonly string[];
+  /** Null means that the key's extension decides. */
+  readonly format: string | null;
+  readonly secret: boolean;
+  readonly syntaxOnly: boolean;
+}
+
+export interface Schema extends SchemaSummary {
+  readonly schema: string | null;
+}
+
+export interface StoredViolation extends Violation {
+  readonly key: string;
+}
+
+export interface ViolationPage {
+  readonly checked: number;
+  readonly violations: readonly StoredViolation[];
+  readonly next: string | null;
+}
+
+export async function listSchemas(nodes: Nodes): Promise<readonly SchemaSummary[]> {
+  return (await read<{ readonly schemas: readonly SchemaSummary[] }>(nodes, 'v1/schemas')).schemas;
+}
+
+export function readSchema(nodes: Nodes, name: string): Promise<Schema> {
+  return read(nodes, `v1/schemas/${encodeURIComponent(name)}`);
+}
+
+/** Checks one page of stored values against a schema, or against all if `schema` is empty. It needs no quorum. */
+export function readViolations(nodes: Nodes, schema: string, after: string): Promise<ViolationPage> {
+  const query = Object.entries({ schema, after, consistent: 'false' })
+    .filter(([, value]) => value !== '')
+    .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+  return read(nodes, `v1/violations?${query.join('&')}`);
+}
+
+async function read<T>(nodes: Nodes, path: string): Promise<T> {
+  const cluster = nodes.cluster.value;
+  const node = cluster.nodes.find(({ id }) => id === cluster.guide);
+  if (node === undefined) throw new Error('no node is reachable');
+  return nodes.readClientApi(node, path);
+}

@@ -1,0 +1,27 @@
+import { SkerryError, type Client, type Validation, type ValueToValidate } from '@skerry/client';
+
+const withoutSchema: Validation = { schemas: [], secret: false, violations: [] };
+
+/** Like `db.validate`, with a timeout. A cluster that is too old for schemas has none. */
+export async function validate(db: Client, values: readonly ValueToValidate[]): Promise<Validation[]> {
+  try {
+    return await db.validate(values, { blocking: false, timeoutMs: 5_000 });
+  } catch (error) {
+    if (error instanceof SkerryError && error.code === 'UPGRADE_FIRST') return values.map(() => withoutSchema);
+    throw error;
+  }
+}
+
+/**
+ * The keys whose values must be hidden: all of them, if the node cannot be queried. Load this together with the values, so that
+ * none is drawn before its secrecy is known.
+ */
+export async function secretKeys(db: Client, keys: readonly string[]): Promise<ReadonlySet<string>> {
+  const values = [...new Set(keys)].map((key) => ({ key, value: null }));
+  const results = await validate(db, values).catch((): Validation[] => []);
+  return new Set(values.filter((_, at) => results[at]?.secret !== false).map(({ key }) => key));
+}
+
+export async function isSecretKey(db: Client, key: string): Promise<boolean> {
+  return (await secretKeys(db, [key])).has(key);
+}

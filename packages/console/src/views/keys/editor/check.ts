@@ -1,0 +1,48 @@
+import type { Client, Validation } from '@skerry/client';
+import { validate } from '../../../io/validation.ts';
+import { jsonExpectation, jsonProblem, type SyntaxProblem } from '../../../model/json-syntax.ts';
+import { useAsked, whyOf } from '../../../parts/asked.ts';
+import { useDebounced } from '../../../parts/debounced.ts';
+import { type Draft, valueOf } from './draft.ts';
+
+/** The result of checking one value of one key. */
+export interface Check extends Validation {
+  readonly key: string;
+  readonly value: string;
+  /** Why the node did not validate the value; null if it did. */
+  readonly failure: string | null;
+  /** Set if no schema objects, but JSON is expected and the value is not JSON. */
+  readonly notJson: (SyntaxProblem & { readonly replacesJson: boolean }) | null;
+}
+
+/** Schemas can change during an edit. */
+const everyMs = 5_000;
+
+/** The latest check, which lags behind the draft during typing. Null until there is one. */
+export function useCheck(database: () => Promise<Client>, draft: Draft): Check | null {
+  const again = useDebounced(JSON.stringify([draft.key, draft.text, draft.base?.version]));
+  const asked = useAsked(async () => (draft.key === '' ? null : check(database, draft)), [], { again, everyMs });
+  return asked.state === 'here' ? asked.value : null;
+}
+
+async function check(database: () => Promise<Client>, draft: Draft): Promise<Check> {
+  const { key } = draft;
+  const value = valueOf(draft);
+  const unchecked = { key, value, schemas: [], secret: true, violations: [], failure: null };
+  const result = await database()
+    .then((db) => validate(db, [{ key, value }]))
+    .then(
+      ([validation]) => ({ ...unchecked, ...validation }),
+      (error: unknown) => ({ ...unchecked, failure: whyOf(error) }),
+    );
+  return { ...result, notJson: result.violations.length > 0 ? null : notJsonOf(draft, result.secret) };
+}
+
+function notJsonOf({ key, base, text }: Draft, isSecret: boolean): Check['notJson'] {
+  const expectation = jsonExpectation(key, base?.value == null ? null : new TextDecoder().decode(base.value));
+  const problem = expectation === null ? null : jsonProblem(text);
+  if (problem === null) return null;
+  // The parser's message quotes the value.
+  const message = isSecret ? 'The value is not valid JSON' : problem.message;
+  return { line: problem.line, message, replacesJson: expectation === 'replaces' };
+}

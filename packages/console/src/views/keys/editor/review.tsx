@@ -1,0 +1,80 @@
+import type { JSX } from 'preact';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { whyOf } from '../../../parts/asked.ts';
+import { Secret } from '../../../parts/secret.tsx';
+import { Shown } from '../../../parts/shown.tsx';
+import { Diff } from '../../history/diff.tsx';
+import type { Check } from './check.ts';
+import { type Draft, valueOf } from './draft.ts';
+import { notJsonText } from './findings.tsx';
+
+interface ReviewProps {
+  readonly draft: Draft;
+  readonly check: Check;
+  readonly onChange: (draft: Draft) => void;
+  /** Its error is shown. */
+  readonly save: () => Promise<void>;
+  readonly onBack: () => void;
+}
+
+/** The last step of an edit: the diff, a message for the history, and the button that saves. */
+export function Review({ draft, check, onChange, save, onBack }: ReviewProps): JSX.Element {
+  const [isSaving, setSaving] = useState(false);
+  const [problem, setProblem] = useState('');
+  const heading = useRef<HTMLHeadingElement>(null);
+  // Not the message field, where a repeated Enter would save.
+  useLayoutEffect(() => heading.current?.focus(), []);
+  const value = valueOf(draft);
+  const bytes = useMemo(() => new TextEncoder().encode(value), [value]);
+  const submit = async (): Promise<void> => {
+    setSaving(true);
+    setProblem(await save().then(() => '', whyOf));
+    setSaving(false);
+  };
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (!isSaving) void submit();
+      }}
+    >
+      <h3 ref={heading} tabIndex={-1}>
+        Review the change
+      </h3>
+      {/* The editor of an existing secret is open only while its value is shown. */}
+      <Secret name={draft.key} isSecret={check.secret && draft.base === null}>
+        <Diff label="Effect of the edit" from={draft.base?.value ?? null} to={bytes} />
+      </Secret>
+      {check.notJson !== null && (
+        <div class="between">
+          <strong>{notJsonText(check.notJson)}</strong> Applications that parse it will fail.
+          <label>
+            <input type="checkbox" required /> Save it although it is not JSON
+          </label>
+        </div>
+      )}
+      <label>
+        Message <span class="hint">(optional, shown in the history)</span>
+        <input
+          type="text"
+          value={draft.message}
+          autocomplete="off"
+          onInput={({ currentTarget }) => onChange({ ...draft, message: currentTarget.value })}
+        />
+      </label>
+      {problem !== '' && (
+        <p role="alert" class="between violated">
+          <Shown text={problem} />
+        </p>
+      )}
+      <p class="buttons">
+        <button type="submit" class="main" aria-disabled={isSaving}>
+          Save
+        </button>
+        <button type="button" onClick={onBack}>
+          Back
+        </button>
+      </p>
+    </form>
+  );
+}
