@@ -147,6 +147,7 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
       status: (options) => client.historyStatus(options),
       setEnabled: (enabled, options) => client.setHistory(enabled, options),
     },
+    validate: (values, options) => client.validate(values, options),
     status: (options) => client.status(options),
     region: () => client.connection?.region ?? null,
     home: () => client.home,

@@ -54,7 +54,7 @@ export interface Database {
   swap(
     key: string,
     change: { readonly newValue: Uint8Array | null; readonly oldValue: Uint8Array | null },
-    options: CallOptions & Pick<WriteOptions, 'message'>,
+    options: CallOptions & Pick<WriteOptions, 'message' | 'skipSchema'>,
   ): Promise<KeyResult>;
   /** A value of any type but the register; rejects with WRONG_TYPE. */
   read(key: string, type: TypedValueType, options: ReadOptions): Promise<ViewResult>;
@@ -72,6 +72,7 @@ export interface Database {
     options: CallOptions & { readonly limit: number; readonly before?: string },
   ): Promise<ConflictPage<Uint8Array>>;
   readonly history: HistoryCalls;
+  readonly validate: Client['validate'];
   /** What the node that answers says of itself. Not blocking: rejects with TIMEOUT. */
   status(options: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<NodeStatus>;
   /** The region that answers; null: none at the moment. */
@@ -148,6 +149,8 @@ export interface WriteOptions extends CallOptions {
   readonly w?: number;
   /** For the history. */
   readonly message?: string;
+  /** Writes the value although it may violate a schema. */
+  readonly skipSchema?: boolean;
 }
 
 export interface ListOptions extends CallOptions {

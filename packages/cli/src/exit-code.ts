@@ -8,7 +8,7 @@ export const exitCode = {
   /** Not found, a mismatch, a refusal. */
   refused: 2,
   timeout: 3,
-  /** An import or an export is done, and something that was wanted is missing; or an apply stopped halfway. */
+  /** An import, export or restore has left something out, or an apply stopped halfway. */
   incomplete: 4,
 } as const;
 

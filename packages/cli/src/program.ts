@@ -46,6 +46,10 @@ const listed: Readonly<Record<string, Listed>> = {
     about: 'wait for the outcome of an undecided write and print it',
     load: async () => (await import('./commands/writes.ts')).resolveCommand,
   },
+  schema: {
+    about: 'manage the schemas that values must satisfy, and check stored values',
+    load: async () => (await import('./commands/schema.ts')).schemaCommand,
+  },
   backup: {
     about: 'save, verify and restore backups of a region',
     load: async () => (await import('./commands/backup.ts')).backupCommand,
@@ -132,7 +136,7 @@ export async function buildProgram(context: CliContext, only?: string, args: rea
 Shortcuts: get, set, swap, del, ls and watch work without "kv", as in skerry get KEY.
 
 Exit codes: 0 success; 1 usage error or failure; 2 not found, mismatch or refused; 3 timeout; 4 incomplete import,
-export or apply.
+export, restore or apply.
 
 Flags override environment variables, which override the --config file.`,
     );
@@ -234,10 +238,12 @@ async function report(error: unknown, terminal: Terminal): Promise<ExitCode> {
 
 /** An error of the one table: not found and conflict are refusals, as in HTTP. */
 async function reportTypedError(error: SkerryError, terminal: Terminal): Promise<ExitCode> {
-  terminal.err(`skerry: ${visible(error.message)}\n`);
+  const isViolation = error.code === 'SCHEMA_VIOLATION';
+  terminal.err(`${visible(isViolation ? `${error.code}: ${error.detail}` : `skerry: ${error.message}`)}\n`);
   if (error.ticket !== null)
     terminal.err(`The write may have been applied. To get the outcome, run: skerry resolve ${error.ticket}\n`);
   if (error.code === 'TIMEOUT') return exitCode.timeout;
+  if (isViolation && error.definite) return exitCode.refused;
   const { errorEntry } = await import('@skerry/protocol');
   const { httpStatus } = errorEntry(error.code);
   return httpStatus === 404 || httpStatus === 409 || httpStatus === 412 ? exitCode.refused : exitCode.failure;

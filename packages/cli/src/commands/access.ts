@@ -1,9 +1,9 @@
-import { request, urlUnder } from '@skerry/sockets';
 import { Command } from 'commander';
 import { onRun, parseCount, parseSize, withConnection, type CliContext } from '../command.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson, formatTable, visible } from '../output.ts';
-import { resolveSettings, type ConnectionFlags, type Settings } from '../settings.ts';
+import { CliError, exitCode } from '../exit-code.ts';
+import { callApi, settingsOf, type Api, type Order } from '../http-api.ts';
+import { formatJson, formatTable } from '../output.ts';
+import type { ConnectionFlags } from '../settings.ts';
 
 interface Rule {
   readonly prefix: string;
@@ -161,59 +161,9 @@ function deleteCommand(context: CliContext, kind: 'roles' | 'tokens', argument: 
   });
 }
 
-function settingsOf(context: CliContext, flags: ConnectionFlags): Settings {
-  const settings = resolveSettings(flags, context.terminal.env);
-  context.credentials = settings.credentials;
-  return settings;
-}
-
-interface Order {
-  readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  readonly path: string;
-  readonly body?: object;
-}
-
-/** What any response may carry. */
-interface Remarks {
-  readonly code?: string;
-  readonly detail?: string;
-  readonly warnings?: readonly string[];
-}
-
-const timeoutMs = 15_000;
-
-/** Asks the first endpoint that answers. */
-export async function call<Body>(
-  { endpoints, credentials }: Pick<Settings, 'endpoints' | 'credentials'>,
-  { terminal }: CliContext,
-  { method = 'GET', path, body }: Order,
-): Promise<Body> {
-  const problems: string[] = [];
-  for (const endpoint of endpoints) {
-    const url = urlUnder(endpoint, `/v1/access${path === '' ? '' : `/${path}`}`);
-    let response: Response;
-    try {
-      response = await request(url, {
-        ...credentials,
-        method,
-        signal: AbortSignal.any([terminal.interrupted, AbortSignal.timeout(timeoutMs)]),
-        ...(body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
-      });
-    } catch (error) {
-      const { cause, message } = error as Error;
-      problems.push(`${endpoint}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`);
-      continue;
-    }
-    const answer = (await response.json()) as Body & Remarks;
-    for (const warning of answer.warnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
-    if (response.ok) return answer;
-    const code = [403, 404].includes(response.status) ? exitCode.refused : exitCode.failure;
-    throw new CliError(
-      `${answer.code ?? response.status}: ${answer.detail ?? 'the node rejected the request'}`,
-      code satisfies ExitCode,
-    );
-  }
-  throw new CliError(`no node responded; nothing was changed. ${problems.join('; ')}`);
+/** `path` is relative to the routes of access rules. */
+export function call<Body>(api: Api, context: CliContext, order: Order): Promise<Body> {
+  return callApi(api, context, { ...order, path: `/v1/access${order.path === '' ? '' : `/${order.path}`}` });
 }
 
 function collect(text: string, before: readonly string[] = []): string[] {

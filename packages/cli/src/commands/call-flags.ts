@@ -16,8 +16,12 @@ export interface MessageFlags {
   readonly message?: string;
 }
 
+export interface SchemaFlags {
+  readonly skipSchema?: boolean;
+}
+
 export type ReadFlags = CallFlags & LocalFlags & { readonly views?: number };
-export type WriteFlags = CallFlags & LocalFlags & MessageFlags & { readonly copies?: number };
+export type WriteFlags = CallFlags & LocalFlags & MessageFlags & SchemaFlags & { readonly copies?: number };
 
 export function withMessage(command: Command): Command {
   return command.option('-m, --message <text>', 'record this note with the change in the history');
@@ -25,6 +29,14 @@ export function withMessage(command: Command): Command {
 
 export function messageOption({ message }: MessageFlags): MessageFlags {
   return message === undefined ? {} : { message };
+}
+
+export function withSkipSchema(command: Command): Command {
+  return command.option('--skip-schema', 'write even if a value violates a schema; needs "operate", and is audited');
+}
+
+export function schemaOption({ skipSchema }: SchemaFlags): SchemaFlags {
+  return skipSchema === true ? { skipSchema } : {};
 }
 
 export function withLocal(command: Command, description: string): Command {
@@ -73,6 +85,7 @@ export function writeOptions(flags: WriteFlags, { terminal }: Session): WriteOpt
     consistent: !isLocal(flags),
     ...(flags.copies === undefined ? {} : { w: flags.copies }),
     ...messageOption(flags),
+    ...schemaOption(flags),
   };
 }
 

@@ -21,7 +21,7 @@ import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
 import { formatJson, shorten, visible, type Column } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { jsonOrWhyNot, shownOf, textOrWhyNot, type Shown } from '../shown.ts';
-import { withWriteFlags, writeOptions, type CallFlags, type WriteFlags } from './call-flags.ts';
+import { withSkipSchema, withWriteFlags, writeOptions, type CallFlags, type WriteFlags } from './call-flags.ts';
 
 export function conflictsCommand(context: CliContext): Command {
   const conflicts = new Command('conflicts').addHelpText(
@@ -121,7 +121,7 @@ async function presentValue(
 }
 
 function restoreCommand(context: CliContext): Command {
-  const command = withWriteFlags(withDeadline(withConnection(new Command('restore'))))
+  const command = withSkipSchema(withWriteFlags(withDeadline(withConnection(new Command('restore')))))
     .description('apply a discarded write again as a new write; exit code 2 if it cannot be restored')
     .argument('<id>', 'conflict ID from skerry conflicts ls, or a key to restore its most recent conflict')
     .option('--as <key>', 'write to this key instead of the original key')

@@ -13,21 +13,22 @@ import {
 import { CliError, exitCode } from '../exit-code.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { noHistoryText, requireHistory } from '../history/missing.ts';
-import { differenceJson, patchOf } from '../history/patch.ts';
+import { differenceJson } from '../history/patch.ts';
 import { parsePoint, parseTime, pointText, type Point } from '../history/point.ts';
+import { hiddenKeys, printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
 import { formatJson, jsonValue, shorten, visible, type Column } from '../output.ts';
 import { isLocal, withLocal, type CallFlags, type LocalFlags } from './call-flags.ts';
 
-type Row = Change<Uint8Array>;
+type Row = Change<Uint8Array> & { readonly isHidden?: boolean };
 
-interface HistoryFlags extends CallFlags, LocalFlags {
+interface HistoryFlags extends CallFlags, LocalFlags, SecretFlags {
   readonly prefix?: boolean;
   readonly since?: Date;
   readonly limit?: number;
 }
 
-interface DiffFlags extends CallFlags {
+interface DiffFlags extends CallFlags, SecretFlags {
   readonly prefix?: boolean;
   readonly since?: Point;
   readonly revision?: number;
@@ -38,7 +39,7 @@ const cellLengthMax = 60;
 
 export function historyCommand(context: CliContext): Command {
   const command = withLocal(
-    withDeadline(withConnection(new Command('history'))),
+    withShowSecrets(withDeadline(withConnection(new Command('history')))),
     'read from a single node, without a quorum; the result may be stale',
   )
     .description('list the changes of a key, newest first; exit code 2 if it has none')
@@ -87,10 +88,11 @@ async function warnIfOlderThanHistory({ db, terminal }: Session, flags: HistoryF
 }
 
 async function* changesOf(
-  { db, terminal }: Session,
+  session: Session,
   { key, flags }: { readonly key: string; readonly flags: HistoryFlags },
   seen: { count: number; hasConflicts: boolean },
 ): AsyncGenerator<Row> {
+  const { db, terminal } = session;
   const options = {
     ...callOptions(flags, terminal),
     prefix: flags.prefix === true,
@@ -104,7 +106,8 @@ async function* changesOf(
     const entries = page.entries.filter(({ time }) => flags.since === undefined || time >= flags.since);
     seen.count += entries.length;
     seen.hasConflicts ||= page.conflicts;
-    yield* entries;
+    const hidden = await hiddenKeys(session, flags, entries);
+    for (const entry of entries) yield { ...entry, isHidden: hidden.has(entry.key) };
     before = entries.length < page.entries.length ? null : page.next;
   } while (before !== null);
 }
@@ -123,8 +126,9 @@ const allColumns: readonly Column<Row>[] = [
   { heading: 'VALUE', cell: valueCell },
 ];
 
-function valueCell({ value, purged }: Row): string {
+function valueCell({ value, purged, isHidden }: Row): string {
   if (value === null) return purged ? '(purged)' : '(deleted)';
+  if (isHidden === true) return '(secret; use --show-secrets)';
   const json = jsonValue(value);
   return 'value' in json ? shorten(json.value ?? '', cellLengthMax) : `(${value.length} bytes, not text)`;
 }
@@ -150,7 +154,7 @@ function changeJson(change: Row, revisionRegion: string): object {
 }
 
 export function diffCommand(context: CliContext): Command {
-  const command = withDeadline(withConnection(new Command('diff')))
+  const command = withShowSecrets(withDeadline(withConnection(new Command('diff'))))
     .description('compare a key with an earlier value; by default, show its last change')
     .argument('<key>')
     .option('--prefix', 'compare all keys with this prefix; needs --since or --revision')
@@ -182,7 +186,7 @@ Examples:
     if (changes.length === 0 && flags.prefix !== true) await requireHistory(session, flags, key);
     if (output === 'json') terminal.out(formatJson(changes.map(differenceJson)));
     else if (changes.length === 0) terminal.err(`no differences since ${pointText(point)}\n`);
-    else for (const change of changes) terminal.out(patchOf(change, { from: pointText(point), to: 'now' }));
+    else await printPatches(session, flags, { changes, from: pointText(point), to: 'now' });
     return exitCode.valid;
   });
 }

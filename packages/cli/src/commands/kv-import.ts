@@ -20,9 +20,9 @@ import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
 import { importFile } from '../files/import-file.ts';
 import { Copy } from '../files/report.ts';
 import type { ConnectionFlags } from '../settings.ts';
-import { isLocal } from './call-flags.ts';
+import { isLocal, schemaOption, withSkipSchema, type SchemaFlags } from './call-flags.ts';
 
-interface ImportFlags extends ConnectionFlags, DeadlineFlags {
+interface ImportFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags {
   readonly prefix: string;
   readonly bytes?: boolean;
   readonly local?: boolean;
@@ -42,7 +42,7 @@ const filesMax = 32;
 const linesMax = 256;
 
 export function importCommand(context: CliContext): Command {
-  const command = withWaitRegions(withDeadline(withConnection(new Command('import'))))
+  const command = withSkipSchema(withWaitRegions(withDeadline(withConnection(new Command('import')))))
     .description('import keys from a directory (one key per file) or from an export of Skerry, Consul or etcd')
     .argument('<source>', 'directory, export file, or - for standard input')
     .option('--prefix <prefix>', 'prepend this prefix to each key; it usually ends with a slash', '')
@@ -108,7 +108,7 @@ Examples:
 
 async function importFrom(source: string, parts: Session & { readonly copy: Copy }, flags: ImportFlags): Promise<void> {
   const { terminal } = parts;
-  const call = { ...callOptions(flags, terminal), consistent: !isLocal(flags) };
+  const call = { ...callOptions(flags, terminal), ...schemaOption(flags), consistent: !isLocal(flags) };
   const { prefix, maxBytes, concurrency } = flags;
   const encoding = encodingOf(flags);
   const kind = source === '-' ? null : statOf(source);

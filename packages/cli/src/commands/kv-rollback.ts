@@ -17,13 +17,14 @@ import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts
 import { countOf } from '../files/report.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { requireHistory } from '../history/missing.ts';
-import { differenceJson, patchOf } from '../history/patch.ts';
+import { differenceJson } from '../history/patch.ts';
 import { parsePoint, pointText, type Point } from '../history/point.ts';
+import { printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
 import { formatJson, visible } from '../output.ts';
 import { isYes, type Terminal } from '../terminal.ts';
-import { withMessage, type CallFlags } from './call-flags.ts';
+import { schemaOption, withMessage, withSkipSchema, type CallFlags, type SchemaFlags } from './call-flags.ts';
 
-interface RollbackFlags extends CallFlags {
+interface RollbackFlags extends CallFlags, SchemaFlags, SecretFlags {
   readonly prefix?: boolean;
   readonly all?: boolean;
   readonly to?: Point;
@@ -77,6 +78,7 @@ Examples:
   skerry kv rollback app/mode --to 41 -m "revert incident 4711"
   skerry kv rollback app/ --prefix --to 2026-12-24T09:00Z --dry-run`,
     );
+  withShowSecrets(withSkipSchema(command));
   return onLongSession<RollbackFlags>(context, command, async (session, flags, [key = '']) => {
     const point = flags.revision === undefined ? flags.to : { revision: flags.revision };
     const prefix = flags.prefix === true;
@@ -94,13 +96,14 @@ Examples:
     const options = {
       ...callOptions(flags, session.terminal),
       ...point,
+      ...schemaOption(flags),
       prefix,
       message,
       all: flags.all === true,
       dryRun: flags.dryRun === true,
     };
     const result = await (prefix ? rollBackPrefix : rollBackKey)(session, { key, point, options }, flags);
-    return printRollback(session, result, target);
+    return printRollback(session, flags, { result, target });
   });
 }
 
@@ -157,7 +160,12 @@ async function rollBackPrefix(
   return db.history.rollback(key, { ...options, atomic: false });
 }
 
-function printRollback({ terminal, output }: Session, result: Result, target: string): ExitCode {
+async function printRollback(
+  session: Session,
+  flags: RollbackFlags,
+  { result, target }: { readonly result: Result; readonly target: string },
+): Promise<ExitCode> {
+  const { terminal, output } = session;
   const { outcome, changes, applied, atomic, skipped, refusedKey } = result;
   const keys = countOf(changes.length, 'key');
   const deleteCount = changes.filter(({ to }) => to === null).length;
@@ -181,7 +189,7 @@ function printRollback({ terminal, output }: Session, result: Result, target: st
   else if (changes.length === 0) terminal.out(`nothing to roll back: no value differs from ${target}\n`);
   else if (outcome !== 'planned') terminal.out(`rolled back ${summary}\n`);
   else {
-    for (const change of changes) terminal.out(patchOf(change, { from: 'now', to: target }));
+    await printPatches(session, flags, { changes, from: 'now', to: target });
     const how = atomic ? '' : '. This exceeds the transaction limit, so it is not atomic';
     terminal.out(`dry run: would roll back ${summary}${how}\n`);
   }

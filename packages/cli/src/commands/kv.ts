@@ -15,13 +15,16 @@ import {
   bytesOf,
   messageOption,
   readOptions,
+  schemaOption,
   withMessage,
   withReadFlags,
+  withSkipSchema,
   withWriteFlags,
   writeOptions,
   type CallFlags,
   type MessageFlags,
   type ReadFlags,
+  type SchemaFlags,
   type WriteFlags,
 } from './call-flags.ts';
 import { deleteCommand } from './kv-delete.ts';
@@ -95,7 +98,7 @@ Examples:
 }
 
 function setCommand(context: CliContext): Command {
-  const command = withMessage(withWriteFlags(withDeadline(withConnection(new Command('set')))))
+  const command = withSkipSchema(withMessage(withWriteFlags(withDeadline(withConnection(new Command('set'))))))
     .description('set a key to a value')
     .argument('<key>')
     .argument('<value>', 'the value, or - to read it from standard input')
@@ -115,7 +118,7 @@ Examples:
 }
 
 function swapCommand(context: CliContext): Command {
-  const command = withMessage(withWaitRegions(withDeadline(withConnection(new Command('swap')))))
+  const command = withSkipSchema(withMessage(withWaitRegions(withDeadline(withConnection(new Command('swap'))))))
     .description('compare and swap: set a key only if it has the expected value; exit code 2 if it does not')
     .argument('<key>')
     .argument(
@@ -135,7 +138,7 @@ Examples:
   skerry kv swap color green --delete
   echo green | skerry kv swap color blue -    the expected value includes the newline`,
     );
-  return onSession<CallFlags & MessageFlags & { if?: string; absent?: boolean; delete?: boolean }>(
+  return onSession<CallFlags & MessageFlags & SchemaFlags & { if?: string; absent?: boolean; delete?: boolean }>(
     context,
     command,
     async (session, flags, [key = '', ...given]) => {
@@ -160,7 +163,7 @@ Examples:
       const result = await session.db.swap(
         key,
         { newValue, oldValue },
-        { ...callOptions(flags, session.terminal), ...messageOption(flags) },
+        { ...callOptions(flags, session.terminal), ...messageOption(flags), ...schemaOption(flags) },
       );
       return printSwap(session, result, oldValue);
     },

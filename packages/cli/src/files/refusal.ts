@@ -16,6 +16,11 @@ const ofOneKey: ReadonlySet<SkerryError['code']> = new Set<SkerryError['code']>(
 
 /** Why a cluster does not take this key; null: the error is another one, and concerns all. */
 export function refusalOf(error: unknown): { readonly reason: string; readonly kind: string } | null {
+  if (isTypedError(error) && error.code === 'SCHEMA_VIOLATION' && error.definite) {
+    // The detail names the key, so a summary by kind lists each violation.
+    const reason = `${error.code}: ${error.detail}`;
+    return { reason, kind: reason };
+  }
   if (!isTypedError(error) || !ofOneKey.has(error.code)) return null;
   const { message } = error;
   // Many that are too large are one reason, which names the limit and its setting.

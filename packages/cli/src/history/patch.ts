@@ -12,13 +12,18 @@ export interface Labels {
 }
 
 /** A unified diff of one key, with control characters escaped. */
-export function patchOf({ key, from, to, purged, otherType }: Difference<Uint8Array>, labels: Labels): string {
+export function patchOf(
+  { key, from, to, purged, otherType }: Difference<Uint8Array>,
+  labels: Labels,
+  { isSecret = false }: { readonly isSecret?: boolean } = {},
+): string {
   const note = (value: Uint8Array | null): string => (value === null ? ', absent' : '');
   const head = [
     `--- ${key} (${labels.from}${purged === true ? ', purged' : note(from)})`,
     `+++ ${key} (${labels.to}${otherType === true ? ', not a register' : note(to)})`,
   ];
-  return [...head, ...hunksOf(from, to)].map((line) => `${line.split('\t').map(visible).join('\t')}\n`).join('');
+  const body = isSecret ? ['Secret values differ; use --show-secrets to see them'] : hunksOf(from, to);
+  return [...head, ...body].map((line) => `${line.split('\t').map(visible).join('\t')}\n`).join('');
 }
 
 function hunksOf(from: Uint8Array | null, to: Uint8Array | null): string[] {

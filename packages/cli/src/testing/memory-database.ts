@@ -244,6 +244,9 @@ export class MemoryDatabase implements Database {
     return null;
   }
 
+  readonly validate: Database['validate'] = (values) =>
+    Promise.resolve(values.map(() => ({ schemas: [], secret: false, violations: [] })));
+
   get history(): never {
     throw new Error('this database has no history; test it against a real node');
   }

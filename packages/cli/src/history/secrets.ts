@@ -1,0 +1,42 @@
+import type { Difference } from '@skerry/client';
+import type { Command } from 'commander';
+import { callOptions, type DeadlineFlags, type Session } from '../command.ts';
+import { isTypedError } from '../exit-code.ts';
+import { patchOf, type Labels } from './patch.ts';
+
+export interface SecretFlags extends DeadlineFlags {
+  readonly showSecrets?: boolean;
+}
+
+export function withShowSecrets(command: Command): Command {
+  return command.option('--show-secrets', 'show the values that a schema marks as secret; -o json always has them');
+}
+
+/** The keys whose values the output hides. JSON hides none, because programs would take a placeholder for the value. */
+export async function hiddenKeys(
+  { db, terminal, output }: Session,
+  flags: SecretFlags,
+  entries: readonly { readonly key: string }[],
+): Promise<ReadonlySet<string>> {
+  if (output === 'json' || flags.showSecrets === true) return new Set();
+  const keys = [...new Set(entries.map(({ key }) => key))];
+  const { regions: _, ...call } = callOptions(flags, terminal);
+  try {
+    const values = keys.map((key) => ({ key, value: null }));
+    const results = await db.validate(values, call);
+    return new Set(keys.filter((_key, at) => results[at]?.secret));
+  } catch (error) {
+    // A cluster with a node of an earlier release has no schemas.
+    if (isTypedError(error) && error.code === 'UPGRADE_FIRST') return new Set();
+    throw error;
+  }
+}
+
+export async function printPatches(
+  session: Session,
+  flags: SecretFlags,
+  { changes, ...labels }: Labels & { readonly changes: readonly Difference<Uint8Array>[] },
+): Promise<void> {
+  const hidden = await hiddenKeys(session, flags, changes);
+  for (const change of changes) session.terminal.out(patchOf(change, labels, { isSecret: hidden.has(change.key) }));
+}

@@ -1,0 +1,122 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { TestTerminalOptions } from '../../../packages/cli/src/testing/test-terminal.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { endpointOf, skerry, startRegion } from './in-process.ts';
+
+const json = '{\n  "properties": { "timeoutMs": { "type": "integer" } }\n}\n';
+const yaml = 'properties:\n  timeoutMs: { type: integer }\n';
+const message = 'line 1: /timeoutMs must be an integer';
+let secure: SecureRegion;
+
+function run(line: string, { token = bootstrapToken, ...options }: TestTerminalOptions & { token?: string } = {}) {
+  return skerry(secure.server.clientUrl, line.split(' '), { ...options, env: { SKERRY_ACCESS_TOKEN: token } });
+}
+
+beforeAll(async () => {
+  secure = await SecureRegion.start(['a'], { partitions: 1 });
+  await run('upgrade finalize');
+  await run('schema set app - --keys shop/*/app.yaml --keys a,b', { input: json });
+});
+afterAll(() => secure.region.stop());
+
+test('a schema is listed, shown and removed', async () => {
+  expect((await run('schema ls')).out).toMatch(/app +shop\/\*\/app.yaml +by extension +JSON Schema +no\napp +a,b /);
+  expect((await run('schema show app')).out).toContain(`\n\n${json}`);
+  expect(JSON.parse((await run('schema show app -o json')).out)).toMatchObject({ name: 'app', schema: json });
+  await run('schema set once --keys once --format toml');
+  expect(await run('schema rm once')).toMatchObject({ code: 0 });
+  for (const command of ['show', 'check', 'rm'])
+    expect(await run(`schema ${command} once`)).toMatchObject({ code: 2, err: expect.stringContaining('not exist') });
+});
+
+test('a refused write prints the violation, and only an operator can skip the schema', async () => {
+  const input = 'timeoutMs: fast';
+  const key = 'shop/prod/app.yaml';
+  const err = `SCHEMA_VIOLATION: ${key}, ${message} (schema "app")\n`;
+  const token = await secure.token('writer', [{ prefix: '', allow: ['read', 'write'] }]);
+  const expectSkippable = async (line: string): Promise<void> => {
+    expect(await run(line, { input })).toEqual({ code: 2, out: '', err });
+    expect((await run(`${line} --skip-schema`, { input, token })).err).toContain('FORBIDDEN');
+    expect(await run(`${line} --skip-schema`, { input })).toMatchObject({ code: 0 });
+    expect((await run(`kv get ${key}`)).out).toBe(`${input}\n`);
+    await run(`kv set ${key} {}`);
+  };
+  await expectSkippable(`kv set ${key} -`);
+  await expectSkippable(`kv swap ${key} - {}`);
+  await expectSkippable(`kv rollback ${key}`);
+  const lines = { input: `${JSON.stringify({ key, value: input })}\n{"key":"other","value":"v"}\n` };
+  expect(await run('kv import - --plain', lines)).toMatchObject({
+    code: 4,
+    out: expect.stringContaining('imported 1 key'),
+    err: expect.stringContaining(err),
+  });
+  expect(await run('kv import - --plain --skip-schema', lines)).toMatchObject({ code: 0 });
+});
+
+test('stored violations are listed by a refused schema set, counted with --allow-existing, and found on every page', async () => {
+  const values = Array.from({ length: 150 }, (_, at) => ({
+    key: `old/a b&${at + 100}`,
+    value: at % 149 === 0 ? '{"timeoutMs":"x"}' : '{}',
+  }));
+  await run('kv import - --plain', { input: values.map((one) => `${JSON.stringify(one)}\n`).join('') });
+  const listed = [100, 249].map((at) => `old/a b&${at}, ${message} (schema "old")\n`).join('');
+  const set = 'schema set old - --keys old/*';
+  expect(await run(set, { input: yaml })).toEqual({
+    code: 2,
+    out: '',
+    err: `${listed}SCHEMA_VIOLATION: 2 stored values violate the schema, so it was not set. Fix the values, or use --allow-existing\n`,
+  });
+  expect(await run(`${set} --allow-existing`, { input: yaml })).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('rejects 2 stored values'),
+  });
+  expect(await run('schema check old')).toEqual({ code: 2, out: `${listed}checked 150 values; 2 invalid\n`, err: '' });
+  expect(JSON.parse((await run('schema check old -o json')).out)).toMatchObject({
+    violating: 2,
+    violations: [{ key: 'old/a b&100', rule: 'type' }, { key: 'old/a b&249' }],
+  });
+});
+
+test.each([
+  ['a byte-order mark and CRLF', Buffer.from(`\ufeff${json.replaceAll('\n', '\r\n')}`)],
+  ['UTF-16', Buffer.from(`\ufeff${yaml}`, 'utf16le')],
+])('a schema with %s is in force', async (_, input) => {
+  expect(await run('schema set saved - --keys saved', { input })).toMatchObject({ code: 0 });
+  expect((await run('kv set saved {"timeoutMs":"x"}')).err).toContain(message);
+  await run('schema rm saved');
+});
+
+test.each([
+  ['x -', ' \n', 'standard input is empty'],
+  ['x -', Buffer.from('title: Zürich', 'latin1'), 'save it as UTF-8'],
+  ['x -', '{"type":', 'the schema cannot be used'],
+  ['x /nonexistent.json', '', 'cannot read /nonexistent.json'],
+  ['.. -', json, 'invalid schema name'],
+])('schema set %s with %j names the cause', async (words, input, cause) => {
+  expect(await run(`schema set ${words} --keys x`, { input })).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(cause),
+  });
+});
+
+test.each(['history', 'diff --since 1', 'rollback --to 1 --dry-run'])(
+  'kv %s hides secret values until asked',
+  async (command) => {
+    await run('schema set passwords --keys vault/secret/** --format text --secret');
+    await run('kv set vault/secret/db hunter2');
+    await run('kv set vault/open visible');
+    const line = `kv ${command} vault/ --prefix`;
+    const { out } = await run(line);
+    expect(out).toMatch(/^(?=.*visible)(?=.*vault\/secret\/db)(?=.*--show-secrets)/s);
+    expect(out).not.toContain('hunter2');
+    for (const flags of ['--show-secrets', '-o json']) expect((await run(`${line} ${flags}`)).out).toContain('hunter2');
+  },
+);
+
+test('a schema cannot be set before the cluster is finalized', async () => {
+  const region = await startRegion(['a'], { clusterVersion: '0.3' });
+  expect(await skerry(endpointOf(region, 'a'), ['schema', 'set', 'app', '--keys', 'app/**'])).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/UPGRADE_FIRST.*skerry upgrade finalize/),
+  });
+});
