@@ -1,9 +1,7 @@
 import type { CliContext } from '../command.ts';
 import { call } from '../commands/access.ts';
-import type { Settings } from '../settings.ts';
+import type { Api } from '../http-api.ts';
 import type { BackupAccess } from './read.ts';
-
-type Api = Pick<Settings, 'endpoints' | 'credentials'>;
 
 /** The saved roles and tokens that the cluster lacks, roles first. Existing ones stay as they are, so a restore locks nobody out. */
 export async function missingAccess(

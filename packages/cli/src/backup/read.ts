@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { RegionId } from '@skerry/base';
-import { valueTypes, type HttpEntry, type HttpView } from '@skerry/protocol';
+import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
 import { CliError } from '../exit-code.ts';
 import { decompressed } from '../files/decompress.ts';
 import { storedRegister, type Stored } from '../files/records.ts';
@@ -38,6 +38,19 @@ export interface BackupAccess {
   readonly record: object;
 }
 
+export interface BackupSchema {
+  readonly kind: 'schema';
+  readonly name: string;
+  readonly record: Pick<HttpSchemaResponse, 'keys' | 'format' | 'schema' | 'secret'>;
+}
+
+/** The record of `skerry apply` for a prefix. */
+export interface BackupApplyRecord {
+  readonly kind: 'applyRecord';
+  readonly prefix: string;
+  readonly value: Uint8Array;
+}
+
 /** The bytes of a backup, and what to call it in messages. */
 export interface BackupInput {
   readonly name: string;
@@ -46,6 +59,8 @@ export interface BackupInput {
 
 export type BackupItem =
   | BackupAccess
+  | BackupSchema
+  | BackupApplyRecord
   | { readonly kind: 'head'; readonly head: BackupHead }
   | { readonly kind: 'key'; readonly key: BackupKey }
   | { readonly kind: 'lockRegion'; readonly rule: LockAssignment }
@@ -95,12 +110,10 @@ export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem
       if (fields['sha256'] !== hash.copy().digest('hex')) throw damaged('checksum mismatch');
       sound = number;
       isOpen = fields['skerry'] === 'sum';
-    } else if (fields['skerry'] === 'conflict') yield { kind: 'conflict' };
-    else if (fields['skerry'] === 'lockRegion')
-      yield { kind: 'lockRegion', rule: { prefix: String(fields['prefix']), region: fields['region'] as RegionId } };
-    else if (fields['skerry'] === 'role' || fields['skerry'] === 'token')
-      yield { kind: fields['skerry'], id: String(fields['id']), record: fields['record'] as object };
-    else if (fields['skerry'] === undefined) {
+    } else if (fields['skerry'] !== undefined) {
+      const item = itemOf(fields);
+      if (item !== null) yield item;
+    } else {
       const key = keyOf(fields as unknown as KeyLine, line.length);
       if (key === null)
         throw new CliError(
@@ -114,6 +127,26 @@ export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem
   if (isOpen) throw new CliError(`${path} is truncated after line ${number}: the end marker is missing`);
   if (parts.missing.length > 0)
     throw new CliError(`${path} is truncated after line ${number}: partitions ${parts.missing.join(', ')} are missing`);
+}
+
+/** Null for a kind of line that a restore does not use, or that a later version has added. */
+function itemOf(fields: Record<string, unknown>): BackupItem | null {
+  const kind = fields['skerry'];
+  switch (kind) {
+    case 'conflict':
+      return { kind };
+    case 'lockRegion':
+      return { kind, rule: { prefix: String(fields['prefix']), region: fields['region'] as RegionId } };
+    case 'role':
+    case 'token':
+      return { kind, id: String(fields['id']), record: fields['record'] as object };
+    case 'schema':
+      return { kind, name: String(fields['name']), record: fields['record'] as BackupSchema['record'] };
+    case 'applyRecord':
+      return { kind, prefix: String(fields['prefix']), value: Buffer.from(String(fields['valueBase64']), 'base64') };
+    default:
+      return null;
+  }
 }
 
 /** The heads that were read: together they name each partition. */

@@ -11,6 +11,7 @@ import type { Terminal } from '../terminal.ts';
 import { cliType } from '../types/registry.ts';
 import { batchesOf, writeTogether } from './batches.ts';
 import { readBackup, type BackupInput, type BackupKey } from './read.ts';
+import { explainViolation, requireValid } from './violations.ts';
 
 /**
  * - merge: what is not there comes back; what is there stays, be it newer or older.
@@ -26,6 +27,8 @@ export interface RestoreOptions {
   /** How many the backup has of them. */
   readonly keys: number;
   readonly call: ApplyOptions;
+  /** The cluster has schemas, so the values are validated before the first write. Default: false. */
+  readonly hasSchemas?: boolean;
 }
 
 export interface Restored {
@@ -49,7 +52,7 @@ const pageLimit = 1_000;
 export async function restore(
   input: BackupInput,
   { db, terminal }: { readonly db: Database; readonly terminal: Terminal },
-  { mode, prefix, isNew, keys, call }: RestoreOptions,
+  { mode, prefix, isNew, keys, call, hasSchemas = false }: RestoreOptions,
 ): Promise<Restored> {
   const restored: Restored = { written: 0, kept: 0, held: 0, deleted: 0 };
   const spinner = new Spinner(terminal);
@@ -58,19 +61,20 @@ export async function restore(
   const context = { call: { ...call, signal: late }, elements: elementGate(), signal: late };
   let present: Map<string, string> = new Map();
   let done = 0;
-  const isKept = ({ key, stored, version }: BackupKey): boolean => {
-    const there = present.get(key);
-    present.delete(key);
-    // Of a value that merges, parts may have come from other regions without a new version.
-    return there !== undefined && (mode === 'merge' || (stored.type === 'register' && there === version));
-  };
+  async function* toValidate(): AsyncGenerator<BackupKey, void, undefined> {
+    let read = 0;
+    for await (const key of keysOf(input, prefix)) {
+      spinner.show(`Validating: ${read++} of ${countOf(keys, 'key')}`);
+      if (fateOf(key, present, mode) === 'written') yield key;
+    }
+  }
   async function* toWrite(): AsyncGenerator<BackupKey, void, undefined> {
     for await (const key of keysOf(input, prefix)) {
-      const wasKept = isKept(key);
+      const fate = fateOf(key, present, mode);
+      present.delete(key.key);
       spinner.show(`Restoring: ${done++} of ${countOf(keys, 'key')}`);
-      if (key.lease !== null || holdReason(key.key) !== null) restored.held++;
-      else if (wasKept) restored.kept++;
-      else yield key;
+      if (fate === 'written') yield key;
+      else restored[fate]++;
     }
   }
   const write = async (batch: readonly BackupKey[]): Promise<void> => {
@@ -81,14 +85,30 @@ export async function restore(
   };
   try {
     present = await versionsBelow(db, { prefix, call, spinner });
+    if (hasSchemas && call.skipSchema !== true) await requireValid(db, toValidate(), call);
     const pool = { limit: keysMax, bytesMax, bytesOf, signal };
     const partitionCount = isNew ? (await db.status({ signal })).partitions.length : null;
     await forEachLimited(batchesOf(toWrite(), partitionCount), pool, write);
     if (mode === 'rewind') restored.deleted = await deleteAll(db, present.keys(), { call, signal });
+  } catch (error) {
+    throw explainViolation(error);
   } finally {
     spinner.end();
   }
   return restored;
+}
+
+/** `present` has the versions of the keys that exist. */
+function fateOf(
+  { key, stored, version, lease }: BackupKey,
+  present: ReadonlyMap<string, string>,
+  mode: RestoreMode,
+): 'held' | 'kept' | 'written' {
+  if (lease !== null || holdReason(key) !== null) return 'held';
+  const there = present.get(key);
+  // A value that merges can receive changes from other regions without a new version.
+  const isKept = there !== undefined && (mode === 'merge' || (stored.type === 'register' && there === version));
+  return isKept ? 'kept' : 'written';
 }
 
 /** Of many keys together more than they are: so fewer are under way. */

@@ -1,8 +1,16 @@
 import { Command, Option } from 'commander';
 import { missingAccess, restoreAccess } from '../backup/access.ts';
+import { deliveryTexts, deliveryUnder, hasSchemas, restoreDelivery, type SavedDelivery } from '../backup/delivery.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
-import { readBackup, type BackupAccess, type BackupHead, type BackupInput } from '../backup/read.ts';
+import {
+  readBackup,
+  type BackupAccess,
+  type BackupApplyRecord,
+  type BackupHead,
+  type BackupInput,
+  type BackupSchema,
+} from '../backup/read.ts';
 import { backupPieces } from '../backup/save.ts';
 import { restore, type RestoreMode, type Restored } from '../backup/restore.ts';
 import { skipEarlierRevisions } from '../backup/revisions.ts';
@@ -23,8 +31,10 @@ import { fileOutput, terminalOutput, type Output } from '../files/output-file.ts
 import { countOf, Spinner } from '../files/report.ts';
 import { formatJson, visible, type OutputFormat } from '../output.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
+import { SchemaApi } from '../schemas/schema-api.ts';
 import { resolveOutput, type ConnectionFlags } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { schemaOption, withSkipSchema, type SchemaFlags } from './call-flags.ts';
 
 export function backupCommand(context: CliContext): Command {
   const backup = new Command('backup').addHelpText(
@@ -60,8 +70,9 @@ function saveCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
-A backup contains values of all types, their versions, the lock regions and the conflict ledger. It includes every
-consistent write acknowledged before it, and each transaction entirely or not at all. The region stays available.
+A backup contains values of all types, their versions, schemas, apply records, lock regions and the conflict ledger.
+It includes every consistent write acknowledged before it, and each transaction entirely or not at all. The region stays
+available.
 With --local, it can lack recent writes and contain half of a cross-partition transaction.
 Pending quorum-less writes are not included; use skerry kv export --local to save them.`,
     );
@@ -105,7 +116,7 @@ async function* written(
   }
 }
 
-interface Counts {
+interface Counts extends SavedDelivery {
   readonly keys: number;
   readonly conflicts: number;
   readonly access: readonly BackupAccess[];
@@ -120,12 +131,21 @@ async function look(
 ): Promise<Counts & { readonly head: BackupHead }> {
   const spinner = new Spinner(terminal);
   let head: BackupHead | null = null;
-  const counts = { keys: 0, conflicts: 0, access: [] as BackupAccess[], lockRules: [] as LockAssignment[] };
+  const counts = {
+    keys: 0,
+    conflicts: 0,
+    access: [] as BackupAccess[],
+    lockRules: [] as LockAssignment[],
+    schemas: [] as BackupSchema[],
+    applyRecords: [] as BackupApplyRecord[],
+  };
   try {
     for await (const item of readBackup(input)) {
       if (item.kind === 'head') head = item.head;
       else if (item.kind === 'conflict') counts.conflicts++;
       else if (item.kind === 'lockRegion') counts.lockRules.push(item.rule);
+      else if (item.kind === 'schema') counts.schemas.push(item);
+      else if (item.kind === 'applyRecord') counts.applyRecords.push(item);
       else if (item.kind !== 'key') counts.access.push(item);
       else {
         onKey(item.key.key, item.key.version);
@@ -172,7 +192,7 @@ function listCommand(context: CliContext): Command {
   });
 }
 
-interface RestoreFlags extends ConnectionFlags, DeadlineFlags {
+interface RestoreFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags {
   readonly mode?: RestoreMode;
   readonly as?: 'new';
   readonly prefix: string;
@@ -182,7 +202,7 @@ interface RestoreFlags extends ConnectionFlags, DeadlineFlags {
 }
 
 function restoreCommand(context: CliContext): Command {
-  const command = withDeadline(withConnection(new Command('restore')))
+  const command = withSkipSchema(withDeadline(withConnection(new Command('restore'))))
     .description('restore a backup into a running region, which replicates it to the other regions')
     .argument('<file>', 'backup file, or - for standard input')
     .addOption(
@@ -207,6 +227,9 @@ The backup is verified first, so a corrupt or truncated file changes nothing. Lo
 attached to a lease are skipped. To resume an interrupted restore, run the same command again. A backup from a pipe is
 copied to a temporary file first.
 
+A backup with values that violate the cluster's schemas changes nothing. Missing apply records and schemas are restored
+last, and existing ones are kept in every mode. The exit code is 4 if one could not be restored.
+
 If all regions are lost, start an empty region, restore with --as new, and then add the other regions. If any region
 survives, you need no backup: an empty region that joins it receives all data. See docs/backup.md.`,
     );
@@ -229,7 +252,7 @@ async function restoreFrom(
   const { terminal, output } = session;
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
-  const { head, access, lockRules } = await look(input, terminal, (key) => {
+  const { head, access, lockRules, ...saved } = await look(input, terminal, (key) => {
     if (key.startsWith(prefix)) keys++;
   });
   if (flags.as === 'new') await requireNew(session);
@@ -250,20 +273,30 @@ async function restoreFrom(
   const call = { ...callOptions(flags, terminal), consistent: true };
   if (flags.as === 'new' || (await isEmpty(session, call)))
     await skipEarlierRevisions(session, head.timeMs, context.credentials);
-  const restored = await restore(input, session, { mode, prefix, isNew: flags.as === 'new', keys, call });
+  const isNew = flags.as === 'new';
+  const schemaApi = new SchemaApi(api, terminal);
+  const writes = { call: { ...call, ...schemaOption(flags) }, hasSchemas: await hasSchemas(schemaApi) };
+  const restored = await restore(input, session, { mode, prefix, isNew, keys, ...writes });
   const rules = lockRules.filter((rule) => rule.prefix.startsWith(prefix));
   const lockRegions = await restoreLockRegions(rules, session, call);
   await restoreAccess(missing, api, context);
-  const others = { ...(rules.length > 0 && { lockRegions }), ...(withAccess && accessCounts(missing)) };
+  const wanted = deliveryUnder(saved, prefix);
+  const { failed, ...delivery } = await restoreDelivery(wanted, { ...session, schemaApi, call, isNew });
+  const others = {
+    ...(rules.length > 0 && { lockRegions }),
+    ...(withAccess && accessCounts(missing)),
+    ...(wanted.schemas.length + wanted.applyRecords.length > 0 && delivery),
+  };
   if (output === 'json') terminal.out(formatJson({ ...restored, ...others }));
   else {
     terminal.out(restoredText(restored, mode));
     if (lockRegions > 0) terminal.out(`restored ${countOf(lockRegions, 'lock-region rule')}\n`);
     if (withAccess) terminal.out(`restored ${accessText(missing)}\n`);
+    for (const text of deliveryTexts(delivery)) terminal.out(`restored ${text}\n`);
   }
   if (!withAccess && access.length > 0)
     terminal.err(`The backup also has ${accessText(access)}. To restore them, use --with-access\n`);
-  return exitCode.valid;
+  return failed === 0 ? exitCode.valid : exitCode.incomplete;
 }
 
 function modeOf({ mode, as }: RestoreFlags): RestoreMode {
@@ -326,20 +359,25 @@ function printSum(
   { head, counts, text }: { readonly head: BackupHead; readonly counts: Counts; readonly text: string },
 ): ExitCode {
   const { cluster, region, node, prefix, timeMs } = head;
-  const { keys, conflicts, access, lockRules } = counts;
+  const { keys, conflicts, access, lockRules, schemas, applyRecords } = counts;
   const others = {
     ...(lockRules.length > 0 && { lockRegions: lockRules.length }),
     ...(head.access && accessCounts(access)),
+    ...(schemas.length + applyRecords.length > 0 && { schemas: schemas.length, applyRecords: applyRecords.length }),
   };
   const json = { cluster, region, node, prefix, timeMs, keys, conflicts, ...others };
   terminal.out(output === 'json' ? formatJson(json) : `${text}\n`);
   return exitCode.valid;
 }
 
-function countsText({ keys, conflicts, access, lockRules }: Counts): string {
-  const rules = lockRules.length === 0 ? '' : `, ${countOf(lockRules.length, 'lock-region rule')}`;
-  const others = rules + (access.length === 0 ? '' : `, ${accessText(access)}`);
-  return `${countOf(keys, 'key')}${others}${conflicts === 0 ? '' : ` and ${countOf(conflicts, 'conflict')}`}`;
+function countsText({ keys, conflicts, access, lockRules, schemas, applyRecords }: Counts): string {
+  const parts = [
+    countOf(keys, 'key'),
+    ...deliveryTexts({ schemas: schemas.length, applyRecords: applyRecords.length }),
+    ...(lockRules.length === 0 ? [] : [countOf(lockRules.length, 'lock-region rule')]),
+    ...(access.length === 0 ? [] : [accessText(access)]),
+  ];
+  return `${parts.join(', ')}${conflicts === 0 ? '' : ` and ${countOf(conflicts, 'conflict')}`}`;
 }
 
 function accessCounts(access: readonly BackupAccess[]): { readonly roles: number; readonly tokens: number } {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { parseRecordKey, recordsUnder } from '@skerry/protocol';
 import {
   storedConflicts,
   storedEntries,
@@ -6,9 +7,10 @@ import {
   type StorageReader,
   type StoredPartition,
 } from '@skerry/replica';
-import { accessPrefix, readRecord } from '../access/records.ts';
+import { accessPrefix, readRecord, schemaPrefix } from '../access/records.ts';
 import { isOwnKey } from '../access/rights.ts';
 import { conflictBody, entryBody } from '../http/bodies.ts';
+import { readSchema } from '../schemas/schema-table.ts';
 
 /** Of the lines, not of what is in them: a whole backup, and a part of one, which others follow. */
 const formats = { whole: 1, part: 2 } as const;
@@ -72,11 +74,8 @@ export function* backupPieces(
       counts.keys++;
       yield* full();
     }
-    for (const rule of storedLockRules(view, partition, origin.prefix)) add({ skerry: 'lockRegion', ...rule });
-    // Only on request, because restoring them revives tokens that were revoked since. Earlier versions skip lines of kinds that they do not know.
-    for (const entry of origin.access === true ? storedEntries(view, partition, accessPrefix) : []) {
-      const found = readRecord(entry.key, entry.value);
-      if (found !== null && found.record !== null) add({ skerry: found.kind, id: found.name, record: found.record });
+    for (const line of systemLines(view, partition, origin)) {
+      add(line);
       yield* full();
     }
     for (const conflict of storedConflicts(view, partition, origin.prefix)) {
@@ -89,4 +88,29 @@ export function* backupPieces(
   yield take();
   add({ skerry: 'end', ...counts, sha256: sum() });
   yield text;
+}
+
+/** Earlier versions skip lines of kinds that they do not know, so a new kind needs no new format. */
+function* systemLines(
+  view: StorageReader,
+  partition: StoredPartition,
+  { prefix, access }: BackupOrigin,
+): Generator<object, void, undefined> {
+  for (const rule of storedLockRules(view, partition, prefix)) yield { skerry: 'lockRegion', ...rule };
+  // Only on request, because restoring them revives tokens that were revoked since.
+  for (const entry of access === true ? storedEntries(view, partition, accessPrefix) : []) {
+    const found = readRecord(entry.key, entry.value);
+    if (found !== null && found.record !== null) yield { skerry: found.kind, id: found.name, record: found.record };
+  }
+  for (const { key, value } of storedEntries(view, partition, recordsUnder('apply', prefix))) {
+    const about = parseRecordKey(key);
+    if (about !== null && value !== null)
+      yield { skerry: 'applyRecord', prefix: about.prefix, valueBase64: Buffer.from(value).toString('base64') };
+  }
+  for (const entry of storedEntries(view, partition, schemaPrefix)) {
+    const schema = readSchema(entry);
+    if (schema === null || !schema.keys.every((pattern) => pattern.startsWith(prefix))) continue;
+    const { name, ...record } = schema;
+    yield { skerry: 'schema', name, record };
+  }
 }

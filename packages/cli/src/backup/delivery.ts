@@ -1,0 +1,131 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { recordKey } from '@skerry/protocol';
+import type { Session } from '../command.ts';
+import { CliError, exitCode, isTypedError } from '../exit-code.ts';
+import type { ApplyOptions } from '../files/apply-record.ts';
+import { countOf, Spinner } from '../files/report.ts';
+import { ApiError } from '../http-api.ts';
+import { visible } from '../output.ts';
+import type { SchemaApi } from '../schemas/schema-api.ts';
+import type { BackupApplyRecord, BackupSchema } from './read.ts';
+
+export interface SavedDelivery {
+  readonly applyRecords: readonly BackupApplyRecord[];
+  readonly schemas: readonly BackupSchema[];
+}
+
+export interface RestoredDelivery {
+  readonly applyRecords: number;
+  readonly schemas: number;
+  /** The records and schemas that the cluster lacks and did not accept. */
+  readonly failed: number;
+}
+
+interface Target extends Session {
+  readonly schemaApi: SchemaApi;
+  readonly call: ApplyOptions;
+  readonly isNew: boolean;
+}
+
+/** A new region finalizes by itself, about a second after it is ready. */
+const finalizeMsMax = 5_000;
+const finalizePollMs = 100;
+
+/** The part that concerns only keys with this prefix. */
+export function deliveryUnder({ applyRecords, schemas }: SavedDelivery, prefix: string): SavedDelivery {
+  return {
+    applyRecords: applyRecords.filter((record) => record.prefix.startsWith(prefix)),
+    schemas: schemas.filter(({ record }) => record.keys.every((pattern) => pattern.startsWith(prefix))),
+  };
+}
+
+/**
+ * Writes the apply records that the cluster lacks, and then the schemas. No mode replaces one: a newer schema protects newer programs, and
+ * a newer record makes rewound values count as drift, so that the next pipeline run does not erase them.
+ */
+export async function restoreDelivery(saved: SavedDelivery, target: Target): Promise<RestoredDelivery> {
+  const { terminal } = target;
+  const restored = { applyRecords: 0, schemas: 0, failed: 0 };
+  const untilMs = performance.now() + (target.isNew ? finalizeMsMax : 0);
+  const spinner = new Spinner(terminal);
+  const attempt = async (what: string, write: () => Promise<boolean>): Promise<number> => {
+    spinner.show(`Restoring ${what}`);
+    try {
+      return Number(await write());
+    } catch (error) {
+      if (terminal.interrupted.aborted || !(error instanceof ApiError || isTypedError(error))) throw error;
+      if (needsUpgrade(error) && performance.now() < untilMs) {
+        await delay(finalizePollMs, undefined, { signal: terminal.interrupted });
+        return await attempt(what, write);
+      }
+      restored.failed++;
+      spinner.end();
+      terminal.err(`${visible(`Warning: ${what} was not restored: ${error.message}`)}\n`);
+      return 0;
+    }
+  };
+  try {
+    for (const one of saved.applyRecords)
+      restored.applyRecords += await attempt(`the apply record of ${JSON.stringify(one.prefix)}`, () =>
+        addApplyRecord(one, target),
+      );
+    for (const one of saved.schemas)
+      restored.schemas += await attempt(`the schema ${one.name}`, () => addSchema(one, target));
+  } finally {
+    spinner.end();
+  }
+  if (restored.failed > 0)
+    terminal.err('The keys are restored. Fix the causes above, then restore again with --mode merge\n');
+  return restored;
+}
+
+/** False if the prefix has a record. */
+async function addApplyRecord({ prefix, value }: BackupApplyRecord, { db, call }: Target): Promise<boolean> {
+  const key = recordKey('apply', prefix);
+  // Reading first needs no right to write, and gets a clear error from a node of an earlier release.
+  if ((await db.get(key, call)).value !== null) return false;
+  const { valid, timeout } = await db.createTogether([{ key, value }], call);
+  if (timeout)
+    throw new CliError('timeout: the restore is incomplete. To resume, restore with --mode merge', exitCode.timeout);
+  return valid;
+}
+
+/** False if a schema has this name. */
+async function addSchema({ name, record }: BackupSchema, { schemaApi, terminal }: Target): Promise<boolean> {
+  const present = await schemaApi.get(name).catch((error: unknown) => {
+    if (error instanceof ApiError && error.problem.code === 'NOT_FOUND') return null;
+    throw error;
+  });
+  if (present === null) await schemaApi.set(name, record, { allowExisting: true });
+  else if (contentOf(present) !== contentOf(record))
+    terminal.err(`Warning: the schema ${name} differs from the backup, and was kept\n`);
+  return present === null;
+}
+
+function contentOf({ keys, format, schema, secret }: BackupSchema['record']): string {
+  return JSON.stringify([keys, format, schema, secret]);
+}
+
+function needsUpgrade(error: unknown): boolean {
+  return (error instanceof ApiError ? error.problem.code : isTypedError(error) && error.code) === 'UPGRADE_FIRST';
+}
+
+/** False if the cluster has no schema that the token can see, as in an earlier release. */
+export async function hasSchemas(schemaApi: SchemaApi): Promise<boolean> {
+  try {
+    return (await schemaApi.list()).length > 0;
+  } catch (error) {
+    if (needsUpgrade(error)) return false;
+    // The HTTP API may be closed to this client. Validating needs only the connection.
+    if (error instanceof CliError) return true;
+    throw error;
+  }
+}
+
+/** Only the kinds that occur, such as `2 schemas`. */
+export function deliveryTexts({ schemas, applyRecords }: Omit<RestoredDelivery, 'failed'>): string[] {
+  return [
+    ...(schemas === 0 ? [] : [countOf(schemas, 'schema')]),
+    ...(applyRecords === 0 ? [] : [countOf(applyRecords, 'apply record')]),
+  ];
+}

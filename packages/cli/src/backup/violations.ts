@@ -1,0 +1,68 @@
+import { validateEntriesMax, violationText } from '@skerry/protocol';
+import type { Database } from '../database.ts';
+import { CliError, exitCode, isTypedError } from '../exit-code.ts';
+import type { ApplyOptions } from '../files/apply-record.ts';
+import { countOf } from '../files/report.ts';
+import { visible } from '../output.ts';
+import type { BackupKey } from './read.ts';
+
+const listedMax = 20;
+const batchBytesMax = 4 * 1_024 * 1_024;
+const skipAdvice = 'add --skip-schema, which needs the right to operate';
+
+/** Refuses a restore that the cluster's schemas would stop halfway. `keys` are those that it is about to write. */
+export async function requireValid(db: Database, keys: AsyncIterable<BackupKey>, call: ApplyOptions): Promise<void> {
+  const listed: string[] = [];
+  let count = 0;
+  for await (const batch of validationBatches(keys)) {
+    for (const text of await violationsOf(db, batch, call)) if (count++ < listedMax) listed.push(`  ${visible(text)}`);
+  }
+  if (count === 0) return;
+  const lines = [
+    `SCHEMA_VIOLATION: the cluster's schemas reject ${countOf(count, 'value')} of the backup. Nothing was changed`,
+    ...listed,
+    ...(count > listedMax ? [`  and ${count - listedMax} more`] : []),
+    `To restore it anyway, ${skipAdvice}`,
+  ];
+  throw new CliError(lines.join('\n'), exitCode.refused);
+}
+
+/** A write can still be refused if a schema was set meanwhile, or if the token may not validate its key. */
+export function explainViolation(error: unknown): unknown {
+  if (!isTypedError(error) || error.code !== 'SCHEMA_VIOLATION') return error;
+  const advice = `The restore is incomplete. To complete it, ${skipAdvice}`;
+  return new CliError(`${error.code}: ${visible(error.detail)}\n${advice}`, exitCode.incomplete);
+}
+
+async function* validationBatches(keys: AsyncIterable<BackupKey>): AsyncGenerator<BackupKey[]> {
+  let batch: BackupKey[] = [];
+  let bytes = 0;
+  for await (const key of keys) {
+    bytes += key.bytes;
+    if (batch.push(key) < validateEntriesMax && bytes < batchBytesMax) continue;
+    yield batch;
+    [batch, bytes] = [[], 0];
+  }
+  yield batch;
+}
+
+/** The first violation of each key that has one. */
+async function violationsOf(
+  db: Database,
+  batch: readonly BackupKey[],
+  { consistent: _, ...call }: ApplyOptions,
+): Promise<string[]> {
+  const values = batch.map(({ key, stored }) => ({ key, value: stored.type === 'register' ? stored.value : null }));
+  const results = await db.validate(values, call).catch((error: unknown) => {
+    // A rewind needs no right to read, and a node of an earlier release has no schemas.
+    if (isTypedError(error) && ['FORBIDDEN', 'UPGRADE_FIRST'].includes(error.code)) return [];
+    throw error;
+  });
+  return batch.flatMap(({ key, stored }, at) => {
+    const [violation] = results[at]?.violations ?? [];
+    const [schema] = results[at]?.schemas ?? [];
+    if (violation !== undefined) return [violationText(key, violation)];
+    if (schema === undefined || stored.type === 'register') return [];
+    return [`${key}: must be a register, not a ${stored.type} (schema "${schema}")`];
+  });
+}

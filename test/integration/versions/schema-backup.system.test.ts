@@ -1,0 +1,109 @@
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect } from '@skerry/client';
+import { deliveryPrefix, recordKey } from '@skerry/protocol';
+import { expect, onTestFinished, test } from 'vitest';
+import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { skerry } from '../cli/in-process.ts';
+import { fixturePath } from './folders.ts';
+
+const directory = fixturePath('format-9-schemas');
+const backup = join(directory, 'backup.jsonl');
+const record = recordKey('apply', 'shop/');
+const recordValue = Uint8Array.of(0xff, 0, 1);
+
+async function start(settings: Record<string, unknown> = {}) {
+  const secure = await SecureRegion.start(['a'], { partitions: 2, ...settings });
+  const { clientUrl } = secure.server;
+  const db = await connect({ endpoints: [clientUrl], accessToken: bootstrapToken });
+  onTestFinished(async () => {
+    await db.close();
+    await secure.region.stop();
+  });
+  const run = (line: string, { token = bootstrapToken, input = '' } = {}) =>
+    skerry(clientUrl, line.split(' '), { env: { SKERRY_ACCESS_TOKEN: token }, input });
+  const restore = (flags: string, token = bootstrapToken) =>
+    run(`backup restore - ${flags}`, { token, input: readFileSync(backup, 'utf8') });
+  return { secure, db, run, restore };
+}
+
+/** The lines that a restore uses, without their versions. */
+function contentsOf(text: string): string[] {
+  const lines = text.split('\n').filter((line) => /^\{"(key"|skerry":"(schema|applyRecord)")/.test(line));
+  return lines.map((line) => line.replace(/,"version":"[^"]*"/, '')).toSorted();
+}
+
+// The fixture is committed, so this runs only on request.
+test.runIf(process.env['SKERRY_RECORD_SCHEMAS'] !== undefined)(
+  'records its fixture (skipped without SKERRY_RECORD_SCHEMAS)',
+  async () => {
+    const { db, run } = await start();
+    await run('upgrade finalize');
+    await db.set('shop/valid', '1');
+    await db.set('shop/invalid', '"text"');
+    await db.set(record, recordValue);
+    await run('schema set app - --keys shop/* --allow-existing', { input: 'type: integer\n' });
+    await run('schema set passwords --keys shop/secrets/** --keys vault/** --format text --secret');
+    mkdirSync(directory);
+    expect(await run(`backup save ${backup}`)).toMatchObject({ code: 0 });
+  },
+);
+
+test('a backup restores its values, then its apply records and schemas, and is saved again alike', async () => {
+  const { db, run, restore } = await start();
+  expect((await run(`backup verify ${backup}`)).out).toMatch(/^whole: 2 keys, 2 schemas, 1 apply record of/);
+  expect(await restore('--as new')).toEqual({
+    code: 0,
+    out: 'restored 2 keys\nrestored 2 schemas\nrestored 1 apply record\n',
+    err: '',
+  });
+  expect((await db.get(record, { as: 'bytes' })).value).toEqual(recordValue);
+  await expect(db.set('shop/valid', '"text"')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+  const { out } = await run('backup save -');
+  expect(contentsOf(out)).toEqual(contentsOf(readFileSync(backup, 'utf8')));
+  expect(out).not.toContain(JSON.stringify(deliveryPrefix).slice(1, -1));
+  expect((await run('backup save - --prefix shop/')).out).toMatch(/^(?!.*passwords)(?=.*"app")(?=.*applyRecord)/s);
+  expect(contentsOf((await run('backup save - --prefix other/')).out)).toEqual([]);
+  // The invalid value exists, so a merge does not write it.
+  expect(await restore('--mode merge')).toEqual({ code: 0, out: 'restored 0 keys; 2 already existed\n', err: '' });
+});
+
+test.each(['--mode merge', '--mode rewind --yes', '--as new'])(
+  'with %s, values that violate a present schema change nothing until they skip it',
+  async (mode) => {
+    const { db, run, restore } = await start();
+    await run('upgrade finalize');
+    await run('schema set app - --keys shop/*', { input: 'type: number' });
+    await db.set(record, 'newer');
+    expect(await restore(mode)).toMatchObject({
+      code: 2,
+      err: expect.stringMatching(/Nothing was changed\n +shop\/invalid.*\n.*--skip-schema/),
+    });
+    expect((await db.list('')).entries).toEqual([]);
+    expect(await restore(`${mode} --skip-schema`)).toEqual({
+      code: 0,
+      out: 'restored 2 keys\nrestored 1 schema\n',
+      err: 'Warning: the schema app differs from the backup, and was kept\n',
+    });
+    expect((await db.get(record)).value).toBe('newer');
+  },
+);
+
+test('a restore without finalization or the right to operate writes the keys, exits with 4, and is completed by a merge', async () => {
+  const { secure, run, restore } = await start({ clusterVersion: '0.3' });
+  const token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write'] }]);
+  const merge = '--mode merge --prefix shop/';
+  expect(await restore(merge)).toMatchObject({
+    code: 4,
+    out: 'restored 2 keys\n',
+    err: expect.stringContaining('skerry upgrade finalize'),
+  });
+  await run('upgrade finalize');
+  expect(await restore(merge, token)).toMatchObject({
+    code: 4,
+    out: expect.stringContaining('restored 1 apply record'),
+    err: expect.stringMatching(/schema app was not restored: FORBIDDEN/),
+  });
+  expect(await restore(merge)).toMatchObject({ code: 0, out: expect.stringContaining('restored 1 schema\n') });
+  expect(await restore(merge, token)).toMatchObject({ code: 0, err: '' });
+});
