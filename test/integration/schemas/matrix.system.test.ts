@@ -1,0 +1,48 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';
+import type { RegionNode } from '../../faults/lib/region-node.ts';
+import { skerry } from '../cli/in-process.ts';
+import { invalid, runMatrix, setSchema } from './matrix.ts';
+import { ways } from './ways.ts';
+
+async function start(options: SkerryOptions): Promise<Skerry> {
+  const servers = await Skerry.start(options);
+  onTestFinished(() => servers.stop());
+  return servers;
+}
+
+test(
+  'I21: no API stores a violating value, with a quorum, without one, or after a restart without one',
+  { timeout: 120_000 },
+  async () => {
+    const servers = await start({ sizes: [2] });
+    await runMatrix(servers, { ways });
+    expect(await servers.command(['schema', 'check'])).toMatch(/^checked \d+ values; 0 invalid/);
+  },
+);
+
+test(
+  'a violating value from a region that did not know the schema converges, and schema check lists it',
+  { timeout: 120_000 },
+  async () => {
+    const { cluster } = await start({ sizes: [1, 1], protocols: [] });
+    const nodes = cluster.nodes as [RegionNode, RegionNode];
+    const [knowing, unaware] = nodes;
+    for (const { clientUrl } of nodes)
+      await expect
+        .poll(async () => (await skerry(clientUrl, ['upgrade', 'status', '-o', 'json'])).out, { timeout: 20_000 })
+        .toContain('"finalized"');
+    await cluster.isolate(cluster.region(1));
+    await setSchema(knowing);
+    expect(await skerry(unaware.clientUrl, ['kv', 'set', 'app/late', invalid])).toMatchObject({ code: 0 });
+    await cluster.heal();
+    const out = 'app/late, line 1: /timeoutMs must be an integer (schema "app")\nchecked 1 value; 1 invalid\n';
+    for (const { clientUrl } of nodes) {
+      await expect
+        .poll(() => skerry(clientUrl, ['schema', 'check']), { timeout: 30_000 })
+        .toEqual({ code: 2, out, err: '' });
+      expect(await skerry(clientUrl, ['kv', 'get', 'app/late'])).toMatchObject({ out: `${invalid}\n` });
+      expect(await skerry(clientUrl, ['kv', 'set', 'app/late', invalid])).toMatchObject({ code: 2 });
+    }
+  },
+);
