@@ -24,6 +24,7 @@ test('I21 holds at a node that hosts no replica of the schemas', { timeout: 120_
   expect(await servers.command(['schema', 'check'])).toMatch(/; 0 invalid/);
 });
 
+// Skipped where the release cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds('0.3') !== null)(
   'version 0.3 (skipped without the git history)',
   { timeout: 300_000 },
