@@ -1,7 +1,7 @@
 import type { Session } from './command.ts';
 import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from './database.ts';
 import { difference } from './difference.ts';
-import { exitCode, type ExitCode } from './exit-code.ts';
+import { exitCode, isTypedError, type ExitCode } from './exit-code.ts';
 import { formatJson, jsonValue, visible } from './output.ts';
 import { shownJson, shownText, type Shown } from './shown.ts';
 
@@ -38,12 +38,28 @@ export function printWrite(session: Session, result: KeyResult): ExitCode {
   return printDone(session, result, { json: jsonResponse(result), more: '' });
 }
 
-/** The same for a swap; a refusal shows what the key has, and where that differs from what was `expected`. */
-export function printSwap(session: Session, result: KeyResult, expected: Uint8Array | null): ExitCode {
+/** The same for a swap. A refusal shows where the key's value differs from the `expected` one, unless that value may be secret. */
+export async function printSwap(
+  session: Session,
+  result: KeyResult,
+  { key, expected }: { readonly key: string; readonly expected: Uint8Array | null },
+): Promise<ExitCode> {
   const code = printWrite(session, result);
-  if (result.outcome === 'refused' && session.output !== 'json')
-    session.terminal.err(`${difference(result.value, expected)}\n`);
+  if (result.outcome !== 'refused' || session.output === 'json') return code;
+  const isHidden = result.value !== null && (await mayBeSecret(session, key));
+  session.terminal.err(`${isHidden ? 'The value is hidden; see skerry kv get.' : difference(result.value, expected)}
+`);
   return code;
+}
+
+async function mayBeSecret({ db }: Session, key: string): Promise<boolean> {
+  try {
+    const [validation] = await db.validate([{ key, value: null }], { blocking: false });
+    return validation?.secret === true;
+  } catch (error) {
+    // A cluster with a node of an earlier release has no schemas.
+    return !isTypedError(error) || error.code !== 'UPGRADE_FIRST';
+  }
 }
 
 /** The same for a delete, which tells whether there was such a key. */

@@ -98,3 +98,20 @@ test('findApplied names the last apply of a managed key only', async () => {
   expect(await findApplied(store.db, 'shop/prod/a')).toMatchObject({ prefix, author: 'ci', message: 'first' });
   expect(await findApplied(store.db, 'shop/prod/b')).toBeNull();
 });
+
+test('pruning leaves the keys of excluded files', async () => {
+  const store = new MemoryStore();
+  await sync(store, numbered(3));
+  const { entries } = await plan(store.db, numbered(1), { prefix, prune: true, isExcluded: (path) => path === '2' });
+  expect(entries.map(({ key, action }) => [key, action])).toEqual([
+    ['shop/1', 'delete'],
+    ['shop/2', 'orphan'],
+  ]);
+});
+
+test.each(['shop/', 'shop/a/b/'])('a plan of %s is refused while shop/a/ is applied', async (nested) => {
+  const { db } = new MemoryStore();
+  await apply(db, await plan(db, numbered(1), { prefix: 'shop/a/' }));
+  await expect(plan(db, numbered(1), { prefix: nested })).rejects.toMatchObject({ code: 'BAD_PREFIX' });
+  await expect(plan(db, numbered(1), { prefix: 'shop/ab/' })).resolves.toMatchObject({ record: null });
+});

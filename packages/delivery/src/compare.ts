@@ -12,13 +12,13 @@ export interface Snapshot extends Pick<
 }
 
 /** Decides what an apply would do with each key. The result has no secrecy, attribution or problems yet, which need the cluster. */
-export function compare(files: Files, { stored, ...state }: Snapshot, { prune }: { readonly prune: boolean }): Plan {
+export function compare(files: Files, { stored, ...state }: Snapshot, mayPrune: (path: string) => boolean): Plan {
   const recorded = state.record?.hashes ?? new Map<string, string>();
   const entries: PlanEntry[] = [];
   const unchanged = new Map<string, string>();
   for (const path of [...new Set([...files.keys(), ...recorded.keys()])].toSorted(compareText)) {
     const sides = { file: files.get(path) ?? null, stored: stored.get(path) ?? null };
-    const action = actionOf(sides, recorded.get(path), prune);
+    const action = actionOf(sides, recorded.get(path), sides.file === null && mayPrune(path));
     if (action !== null) entries.push({ key: state.prefix + path, action, ...sides, secret: false, changedBy: null });
     else if (sides.file !== null) unchanged.set(path, hashOf(sides.file));
   }

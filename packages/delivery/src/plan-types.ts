@@ -26,7 +26,7 @@ export interface KeyChange {
 /**
  * - `create`, `update`, `delete`: an apply writes the key.
  * - `drift`: the key was changed outside of an apply, and its file, or the removal of its file, would replace that change.
- * - `orphan`: the file is gone, and the key stays because the plan does not prune.
+ * - `orphan`: the key stays, because its file is excluded, or is gone and the plan does not prune.
  */
 export type Action = 'create' | 'update' | 'delete' | 'drift' | 'orphan';
 

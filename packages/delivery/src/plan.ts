@@ -14,6 +14,8 @@ export interface PlanOptions extends CallOptions {
   readonly prefix: string;
   /** If true, the plan deletes the recorded keys whose files are gone. The default is false. */
   readonly prune?: boolean;
+  /** True of the paths that were left out of `files`. Their keys are never pruned. */
+  readonly isExcluded?: (path: string) => boolean;
   /** Called with the number of keys that the current step has finished. */
   readonly onProgress?: (step: 'read' | 'validate' | 'history', count: number) => void;
 }
@@ -23,7 +25,7 @@ const historyTimeoutMs = 5_000;
 
 /** Compares files with the keys under a prefix, and validates the files that differ. It needs `read` on the whole prefix. */
 export async function plan(db: Store, files: Files, options: PlanOptions): Promise<Plan> {
-  const { prefix, prune = false, onProgress } = options;
+  const { prefix, prune = false, isExcluded, onProgress } = options;
   const { valueBytesMax } = limitsOf(db);
   const recordBytes = [...files.keys()].reduce((sum, path) => sum + recordEntryBytes(path), 0);
   if (recordBytes > valueBytesMax) throw tooManyFiles(valueBytesMax);
@@ -32,7 +34,7 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
     call: callOptionsOf(options),
     onProgress: (count) => onProgress?.('read', count),
   });
-  const compared = compare(files, snapshot, { prune });
+  const compared = compare(files, snapshot, (path) => prune && isExcluded?.(path) !== true);
   const { problems, secrets } = await validate(db, compared.entries, options);
   const authors = await attributeDrift(db, compared, options);
   const entries = compared.entries.map((entry) => ({

@@ -1,4 +1,5 @@
 import type { CallOptions, Page, Response } from '@skerry/client';
+import { prefixesAbove, recordKey, recordsUnder } from '@skerry/protocol';
 import type { Snapshot } from './compare.ts';
 import { DeliveryError } from './errors.ts';
 import type { Files, StoredValue } from './plan-types.ts';
@@ -19,6 +20,7 @@ export async function readSnapshot(db: Store, files: Files, options: SnapshotOpt
   const { prefix, call } = options;
   // This read also proves that the token covers the prefix. A listing would silently omit forbidden keys.
   let before = await readRecord(db, prefix, call);
+  if (before.value === null) await requireNotNested(db, options);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const record = recordIn(before, prefix);
     const isManaged = (path: string): boolean => files.has(path) || record?.hashes.has(path) === true;
@@ -36,7 +38,18 @@ export async function readRecord(db: Store, prefix: string, call: CallOptions): 
   const response = await db
     .get(applyRecordKey(prefix), { ...call, as: 'bytes' })
     .catch((error: unknown) => explainForbidden(error, 'read', prefix));
-  return inTime(response, prefix);
+  return inTime(response, prefix, call);
+}
+
+/** The node refuses a nested record in any case, also one that this token cannot see. A plan reports the visible ones early. */
+async function requireNotNested(db: Store, { prefix, call }: SnapshotOptions): Promise<void> {
+  const starts = [recordsUnder('apply', prefix), ...prefixesAbove(prefix).map((above) => recordKey('apply', above))];
+  const pages = await Promise.all(starts.map((start) => db.list(start, { ...call, keysOnly: true, limit: 2 })));
+  if (pages.every(({ entries }) => entries.every(({ key }) => key === applyRecordKey(prefix)))) return;
+  throw new DeliveryError(
+    'BAD_PREFIX',
+    `${prefix} contains, or lies in, another prefix that is managed by apply. Choose another prefix, or drop the other record with skerry apply --forget`,
+  );
 }
 
 function recordIn({ value }: Response<Uint8Array>, prefix: string): ApplyRecord | null {
@@ -58,7 +71,7 @@ async function readKeys(
   let [unmanaged, behind] = [0, false];
   for (let after: string | null = ''; after !== null;) {
     const page: Page<Uint8Array> = await db.list(prefix, { ...call, as: 'bytes', after, limit: pageKeysMax });
-    for (const { key, value, version, flags } of inTime(page, prefix).entries) {
+    for (const { key, value, version, flags } of inTime(page, prefix, call).entries) {
       const path = key.slice(prefix.length);
       if (isManaged(path)) stored.set(path, { value, version, ...(flags !== undefined && { flags }) });
       else unmanaged++;

@@ -25,14 +25,25 @@ export function callOptionsOf({ blocking, timeoutMs, signal, failover, regions }
 }
 
 /** A read that timed out has no value, which must not pass for a missing key. */
-export function inTime<Read extends { readonly timeout: boolean }>(read: Read, prefix: string): Read {
+export function inTime<Read extends { readonly timeout: boolean }>(
+  read: Read,
+  prefix: string,
+  { regions = 1 }: CallOptions = {},
+): Read {
   if (!read.timeout) return read;
-  throw new SkerryError({ code: 'TIMEOUT', detail: `while reading ${prefix}; nothing was changed`, definite: true });
+  const where = regions === 1 ? '' : ', which waits for other regions because of --wait-regions';
+  throw new SkerryError({
+    code: 'TIMEOUT',
+    detail: `while reading ${prefix}${where}; nothing was changed`,
+    definite: true,
+  });
 }
 
 /** The rights on a record are those on its whole prefix, so the node's refusal is restated in terms of the prefix. */
 export function explainForbidden(error: unknown, right: 'read' | 'write', prefix: string): never {
   if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN' || !error.definite) throw error;
+  // Skipping schemas needs a right of its own, which the node has named.
+  if (error.detail.includes('"operate"')) throw error;
   const detail = `the token needs "${right}" on all of ${JSON.stringify(prefix)}; ${error.detail}`;
   throw new SkerryError({ code: 'FORBIDDEN', detail, region: error.region });
 }

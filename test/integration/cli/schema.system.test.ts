@@ -104,6 +104,10 @@ test.each(['history', 'diff --since 1', 'rollback --to 1 --dry-run'])(
   async (command) => {
     await run('schema set passwords --keys vault/secret/** --format text --secret');
     await run('kv set vault/secret/db hunter2');
+    expect(await run('kv swap vault/secret/db a b')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('is hidden'),
+    });
     await run('kv set vault/open visible');
     const line = `kv ${command} vault/ --prefix`;
     const { out } = await run(line);

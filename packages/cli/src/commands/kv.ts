@@ -165,7 +165,7 @@ Examples:
         { newValue, oldValue },
         { ...callOptions(flags, session.terminal), ...messageOption(flags), ...schemaOption(flags) },
       );
-      return printSwap(session, result, oldValue);
+      return printSwap(session, result, { key, expected: oldValue });
     },
   );
 }

@@ -15,6 +15,7 @@ import { ApiError, settingsOf } from '../http-api.ts';
 import { formatJson, formatTable, visible, type OutputFormat } from '../output.ts';
 import { SchemaApi } from '../schemas/schema-api.ts';
 import { readSchemaFile } from '../schemas/schema-file.ts';
+import { warningsOf } from '../schemas/warnings.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -81,6 +82,7 @@ function setCommand(context: CliContext): Command {
     const { schemas, terminal, output } = session;
     const { keys, format = null, secret = false, allowExisting = false } = flags;
     const schema = file === undefined ? null : await readSchemaFile(file, terminal);
+    const wasSecret = (await schemas.list()).some((known) => known.name === name && known.secret);
     let stored: HttpSchemaResponse;
     try {
       stored = await showingTime(terminal, schemas.set(name, { keys, format, schema, secret }, { allowExisting }));
@@ -90,6 +92,9 @@ function setCommand(context: CliContext): Command {
     }
     if (output !== 'json') terminal.out(schemaTable([stored]));
     const { violating } = allowExisting ? await check(schemas.violations(name, true), terminal) : { violating: 0 };
+    const matchesStoredKey = violating > 0 || (await matchesAny(schemas.violations(name, false)));
+    for (const warning of warningsOf(stored, { wasSecret, matchesStoredKey }))
+      terminal.err(`Warning: ${visible(warning)}\n`);
     if (output === 'json') terminal.out(formatJson({ ...stored, violating }));
     else if (violating > 0)
       terminal.err(
@@ -97,6 +102,11 @@ function setCommand(context: CliContext): Command {
       );
     return exitCode.valid;
   });
+}
+
+async function matchesAny(pages: AsyncIterable<HttpViolationsResponse>): Promise<boolean> {
+  for await (const { checked } of pages) if (checked > 0) return true;
+  return false;
 }
 
 /** The node checks all stored values within one request, so only the elapsed time is known. */

@@ -13,7 +13,7 @@ function driftOf(path: string, text: string, { secret = false } = {}): Plan {
     recordVersion: null,
     stored,
   };
-  const plan = compare(new Map([[path, Buffer.from(text)]]), snapshot, { prune: false });
+  const plan = compare(new Map([[path, Buffer.from(text)]]), snapshot, () => false);
   const changedBy = { author: 'alice', message: path, timeMs: 0 };
   return { ...plan, entries: plan.entries.map((entry) => ({ ...entry, secret, changedBy })) };
 }

@@ -57,7 +57,8 @@ export function planText(plan: Plan, format: string, options: OutputOptions): st
 function entryText(entry: PlanEntry, markup: Markup, { showSecrets }: OutputOptions): string {
   const { key, action, stored, file, secret } = entry;
   const heading = markup.heading(`${action} ${markup.quote(key)}`);
-  if (action === 'orphan') return heading + markup.paragraph('The file is gone. Use --prune to delete the key.');
+  if (action === 'orphan')
+    return heading + markup.paragraph('The file is gone or excluded. --prune deletes the key if the file is gone.');
   const head = heading + (action === 'drift' ? markup.paragraph(driftText(entry, markup)) : '');
   if (secret && showSecrets !== true)
     return head + markup.paragraph('The values are hidden. Use --show-secrets to print them.');

@@ -59,8 +59,9 @@ export async function planDirectory(session: Session, directory: string, flags: 
   const spinner = new Spinner(terminal);
   let result: Plan;
   try {
+    const isExcluded = await excluding(flags.exclude ?? []);
     const files = readDirectory(directory, {
-      isExcluded: await excluding(flags.exclude ?? []),
+      isExcluded,
       bytes: flags.bytes === true,
       valueBytesMax: client.limits?.valueBytesMax,
       onProgress: (count) => spinner.show(`Reading: ${countOf(count, 'file')}`),
@@ -69,6 +70,7 @@ export async function planDirectory(session: Session, directory: string, flags: 
       ...callOptions(flags, terminal),
       prefix: flags.prefix,
       prune: flags.prune === true,
+      isExcluded,
       onProgress: (step, count) => spinner.show(`${stepNames[step]}: ${countOf(count, 'key')}`),
     });
   } catch (error) {

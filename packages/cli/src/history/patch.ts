@@ -23,7 +23,9 @@ export function patchOf(
     `+++ ${key} (${labels.to}${otherType === true ? ', not a register' : note(to)})`,
   ];
   const body = isSecret ? ['Secret values differ; use --show-secrets to see them'] : hunksOf(from, to);
-  return [...head, ...body].map((line) => `${line.split('\t').map(visible).join('\t')}\n`).join('');
+  // A byte-order mark would be an invisible difference.
+  const lines = [...head, ...body].map((line) => line.replaceAll('\uFEFF', '\\ufeff'));
+  return lines.map((line) => `${line.split('\t').map(visible).join('\t')}\n`).join('');
 }
 
 function hunksOf(from: Uint8Array | null, to: Uint8Array | null): string[] {

@@ -25,6 +25,7 @@ const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 test.each<[string, ValueFormat, string, unknown[]]>([
   ['a byte-order mark and CRLF', 'json', '\uFEFF{\r\n"a": 1}\r\n', [{ a: 1 }]],
   ['a byte-order mark and CRLF', 'yaml', '\uFEFFa: 1\r\nb: x\r\n', [{ a: 1, b: 'x' }]],
+  ['CR line endings', 'yaml', 'a: 1\rb: x\r', [{ a: 1, b: 'x' }]],
   ['a byte-order mark and CRLF', 'toml', '\uFEFFa = 1\r\n', [{ a: 1 }]],
   ['a byte-order mark and CRLF', 'text', '\uFEFFa\r\n', ['a\r\n']],
   [

@@ -13,7 +13,9 @@ const typedTags: ReadonlySet<unknown> = new Set(['int', 'float', 'bool', 'null']
 type ParsedPair = Pair<ParsedNode | null, ParsedNode | null>;
 
 /** Empty documents, such as the one after a trailing `---`, are skipped. A file without any other is one null. */
-export function parseYaml(text: string): ParsedDocument[] {
+export function parseYaml(written: string): ParsedDocument[] {
+  // A carriage return by itself ends a line in YAML, but not for the library.
+  const text = written.replaceAll(/\r(?!\n)/g, '\n');
   // The library accepts control characters, but the specification and most other parsers do not.
   const control = text.search(/[^\P{Cc}\t\n\r\x7f-\x9f]/u);
   if (control !== -1) throw new ParseError('has a control character', { line: lineAt(text, control) });
