@@ -5,8 +5,8 @@
 
 export const deliveryPrefix = '\u0000skerry/delivery/';
 
-/** `apply`: what the last apply wrote under the prefix. */
-export const recordKinds = ['apply'] as const;
+/** `apply` is what the last apply wrote under the prefix. `rollouts.ts` describes the others. Instances write only reports. */
+export const recordKinds = ['apply', 'rollout', 'report'] as const;
 export type RecordKind = (typeof recordKinds)[number];
 
 /** The keys of all records of this kind whose prefix starts with `start`. */
@@ -15,16 +15,23 @@ export function recordsUnder(kind: RecordKind, start: string): string {
 }
 
 /** U+0000 ends the prefix, so that the records of `a/` are apart from those of `a/b/`. */
-export function recordKey(kind: RecordKind, prefix: string): string {
-  return `${recordsUnder(kind, prefix)}\0`;
+export function recordKey(kind: RecordKind, prefix: string, name = ''): string {
+  return `${recordsUnder(kind, prefix)}\0${name}`;
+}
+
+export interface RecordName {
+  readonly kind: RecordKind;
+  readonly prefix: string;
+  readonly name: string;
 }
 
 /** Null if the key is not that of a delivery record. */
-export function parseRecordKey(key: string): { readonly kind: RecordKind; readonly prefix: string } | null {
+export function parseRecordKey(key: string): RecordName | null {
   const kind = recordKinds.find((one) => key.startsWith(recordsUnder(one, '')));
-  if (kind === undefined || !key.endsWith('\0')) return null;
-  const prefix = key.slice(recordsUnder(kind, '').length, -1);
-  return prefixProblem(prefix) === null ? { kind, prefix } : null;
+  const end = key.indexOf('\0', 1);
+  if (kind === undefined || end < 0) return null;
+  const prefix = key.slice(recordsUnder(kind, '').length, end);
+  return prefixProblem(prefix) === null ? { kind, prefix, name: key.slice(end + 1) } : null;
 }
 
 const segmentsMax = 32;

@@ -24,6 +24,8 @@ export * from './rollback.ts';
 export * from './validation.ts';
 export { skippingSchemas } from './skip-schemas.ts';
 export * from './delivery-keys.ts';
+export * from './rollouts.ts';
+export * from './rollout-values.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {
   changeFields,

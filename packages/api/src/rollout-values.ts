@@ -1,0 +1,89 @@
+import { utf8Decode } from '@skerry/base';
+import type {
+  CandidateChange,
+  CurrentRollout,
+  InstanceFailure,
+  InstanceReport,
+  RolloutAbort,
+  RolloutPromotion,
+  RolloutStart,
+  Selection,
+} from './rollouts.ts';
+
+/* Readers of the rollout records. Any token with the right can store any bytes, so a malformed record reads as null. Unknown fields are kept. */
+
+type Test = (value: unknown) => boolean;
+type Shape<T> = { readonly [Name in keyof T]-?: Test };
+export type RecordReader<T> = (value: Uint8Array | null) => T | null;
+
+const text: Test = (value) => typeof value === 'string';
+const textOrNull: Test = (value) => value === null || text(value);
+const amount: Test = (value) => typeof value === 'number' && value >= 0;
+const id: Test = (value) => typeof value === 'string' && /^[0-9a-z]{1,64}$/.test(value);
+
+function oneOf(...values: readonly unknown[]): Test {
+  return (value) => values.includes(value);
+}
+
+function listOf(test: Test): Test {
+  return (value) => Array.isArray(value) && value.every(test);
+}
+
+function objectOf<T>(shape: Shape<T>): Test {
+  const fields = Object.entries<Test>(shape);
+  return (value) =>
+    typeof value === 'object' && value !== null && fields.every(([name, test]) => test(Reflect.get(value, name)));
+}
+
+function readerOf<T>(shape: Shape<T>): RecordReader<T> {
+  const test = objectOf(shape);
+  return (value) => {
+    try {
+      const json: unknown = value === null ? null : JSON.parse(utf8Decode(value) ?? '');
+      return test(json) ? (json as T) : null;
+    } catch {
+      return null;
+    }
+  };
+}
+
+const change = objectOf<CandidateChange>({
+  key: text,
+  value: textOrNull,
+  encoding: oneOf(undefined, 'base64'),
+  replaces: textOrNull,
+});
+
+export const readCurrentRollout: RecordReader<CurrentRollout> = readerOf<CurrentRollout>({ id });
+export const readRolloutStart: RecordReader<RolloutStart> = readerOf<RolloutStart>({
+  id,
+  changes: listOf(change),
+  bakeMs: amount,
+});
+export const readRolloutAbort: RecordReader<RolloutAbort> = readerOf<RolloutAbort>({
+  reason: text,
+  author: textOrNull,
+  timeMs: amount,
+});
+export const readRolloutPromotion: RecordReader<RolloutPromotion> = readerOf<RolloutPromotion>({
+  author: textOrNull,
+  timeMs: amount,
+});
+export const readSelection: RecordReader<Selection> = readerOf<Selection>({ id, stage: amount });
+export const readInstanceReport: RecordReader<InstanceReport> = readerOf<InstanceReport>({
+  name: text,
+  process: id,
+  region: text,
+  reads: listOf(objectOf<InstanceReport['reads'][number]>({ key: text, prefix: oneOf(true, false) })),
+  version: textOrNull,
+  rollout: (value) => value === null || id(value),
+  state: oneOf('baking', 'healthy', 'unhealthy'),
+  reason: textOrNull,
+});
+export const readInstanceFailure: RecordReader<InstanceFailure> = readerOf<InstanceFailure>({
+  name: text,
+  process: id,
+  region: text,
+  reason: text,
+  afterMs: amount,
+});
