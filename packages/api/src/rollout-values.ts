@@ -79,6 +79,7 @@ export const readInstanceReport: RecordReader<InstanceReport> = readerOf<Instanc
   rollout: (value) => value === null || id(value),
   state: oneOf('baking', 'healthy', 'unhealthy'),
   reason: textOrNull,
+  declines: (value) => value === undefined || id(value),
 });
 export const readInstanceFailure: RecordReader<InstanceFailure> = readerOf<InstanceFailure>({
   name: text,

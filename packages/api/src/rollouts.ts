@@ -92,7 +92,7 @@ export interface Selection {
 /** Written only when it changes. */
 export interface InstanceReport {
   readonly name: string;
-  /** Random for each start of the instance. */
+  /** Random for each registration. An instance that restarts or loses its lease returns as another process. */
   readonly process: string;
   /** The home region, which holds the lease. */
   readonly region: string;
@@ -106,6 +106,8 @@ export interface InstanceReport {
   readonly state: 'baking' | 'healthy' | 'unhealthy';
   /** Why it is unhealthy. */
   readonly reason: string | null;
+  /** A rollout whose candidate it dropped when it lost an earlier lease. It will not run it again, so a stage should not select it. */
+  readonly declines?: string;
 }
 
 export interface InstanceFailure {

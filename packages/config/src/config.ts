@@ -1,6 +1,7 @@
 import { SkerryError, type Client } from '@skerry/client';
 import { readCache, writeCache, type Cached, type Kept } from './cache.ts';
 import type { Binding, Format, Raw } from './entries.ts';
+import type { RolloutOptions } from './instance-types.ts';
 import { judge, type Verdict } from './judge.ts';
 import { bindingOf, Layers } from './layers.ts';
 import { describeIssues, type ConfigIssue, type StandardSchema } from './schema.ts';
@@ -33,6 +34,8 @@ export interface ConfigOptions<T> {
    * unreachable. By default, there is no cache.
    */
   readonly cache?: string;
+  /** Registers the binding as an instance that takes part in staged rollouts. This needs a complete client. */
+  readonly rollout?: RolloutOptions;
   /** How long `bindConfig()` waits for the cluster before it tries the cache, in milliseconds. The default is 3000. */
   readonly startTimeoutMs?: number;
   /** Aborts `bindConfig()`. It has no effect once the configuration has loaded. */

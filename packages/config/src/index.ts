@@ -8,4 +8,5 @@ export {
   type ConfigSource,
 } from './config.ts';
 export type { Format } from './entries.ts';
+export type * from './instance-types.ts';
 export type { ConfigIssue, SchemaIssue, SchemaResult, StandardSchema } from './schema.ts';
