@@ -7,7 +7,7 @@ import type {
   RolloutAbort,
   RolloutPromotion,
   RolloutStart,
-  Selection,
+  RolloutSelection,
 } from './rollouts.ts';
 
 /* Readers of the rollout records. Any token with the right can store any bytes, so a malformed record reads as null. Unknown fields are kept. */
@@ -69,7 +69,7 @@ export const readRolloutPromotion: RecordReader<RolloutPromotion> = readerOf<Rol
   author: textOrNull,
   timeMs: amount,
 });
-export const readSelection: RecordReader<Selection> = readerOf<Selection>({ id, stage: amount });
+export const readSelection: RecordReader<RolloutSelection> = readerOf<RolloutSelection>({ id, stage: amount });
 export const readInstanceReport: RecordReader<InstanceReport> = readerOf<InstanceReport>({
   name: text,
   process: id,

@@ -19,7 +19,7 @@ export interface RolloutKeys {
   abort(id: string): string;
   /** A {@link RolloutPromotion}, which is written in one transaction with the keys. */
   promotion(id: string): string;
-  /** A {@link Selection}. Each instance watches only its own. */
+  /** A {@link RolloutSelection}. Each instance watches only its own. */
   selection(process: string): string;
   /** A record that only controllers read, such as a stage or a summary. */
   controller(name: string): string;
@@ -83,7 +83,7 @@ export interface RolloutPromotion {
 }
 
 /** It is never withdrawn. A later rollout replaces it. */
-export interface Selection {
+export interface RolloutSelection {
   readonly id: string;
   /** From 1. */
   readonly stage: number;
