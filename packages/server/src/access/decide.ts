@@ -5,7 +5,7 @@ import { namesRecord } from './delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { showOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
-import { allRights, isOwnKey, ownPrefix, type AccessAction, type Rights } from './rights.ts';
+import { allRights, isOwnKey, ownPrefix, type KeyAction, type Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
 type ListOperation = Extract<Operation, { kind: 'list' }>;
@@ -134,7 +134,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
   }
 }
 
-function named(request: ClientRequest, rights: Rights, wanted: readonly (readonly [AccessAction, string])[]): Decision {
+function named(request: ClientRequest, rights: Rights, wanted: readonly (readonly [KeyAction, string])[]): Decision {
   const missing = wanted.find(([action, key]) => !rights.may(action, key));
   return missing === undefined ? pass(request) : refuse(...missing);
 }
@@ -155,7 +155,7 @@ function narrowed(request: ClientRequest, prefix: string, within: readonly strin
   return { ...request, operation: (within[0] === prefix ? operation : { ...operation, within }) as Operation };
 }
 
-function allowedUnder(rights: Rights, action: AccessAction, prefix: string): readonly string[] {
+function allowedUnder(rights: Rights, action: KeyAction, prefix: string): readonly string[] {
   return rights.hides(prefix) ? [] : rights.under(action, prefix);
 }
 
@@ -163,13 +163,13 @@ function pass(request: ClientRequest, show: Show | null = null): Decision {
   return { kind: 'pass', request, show };
 }
 
-function refuse(action: AccessAction, key: string): Decision {
-  const prefix = parseRecordKey(key)?.prefix;
-  if (prefix !== undefined)
-    return {
-      kind: 'refuse',
-      why: `no access rule allows this caller to ${action} all keys under ${JSON.stringify(prefix)}`,
-    };
+function refuse(action: KeyAction, key: string): Decision {
+  const record = parseRecordKey(key);
+  if (record !== null) {
+    const verb = record.kind === 'report' && action === 'write' ? 'report on' : action;
+    const why = `no access rule allows this caller to ${verb} all keys under ${JSON.stringify(record.prefix)}`;
+    return { kind: 'refuse', why };
+  }
   const why = isOwnKey(key)
     ? 'system keys can be changed only with `skerry access`'
     : `no access rule allows this caller to ${action} ${JSON.stringify(key)}`;
@@ -209,12 +209,12 @@ export function keysNamedBy(operation: Operation): readonly string[] {
   return 'prefix' in operation ? [operation.prefix] : [];
 }
 
-function keysOf({ compares, then, otherwise }: TxnOperation): (readonly [AccessAction, string])[] {
-  const operations = [...then, ...otherwise].map(({ kind, key }): readonly [AccessAction, string] => [
+function keysOf({ compares, then, otherwise }: TxnOperation): (readonly [KeyAction, string])[] {
+  const operations = [...then, ...otherwise].map(({ kind, key }): readonly [KeyAction, string] => [
     kind === 'get' ? 'read' : 'write',
     key,
   ]);
-  return [...compares.map(({ key }): readonly [AccessAction, string] => ['read', key]), ...operations];
+  return [...compares.map(({ key }): readonly [KeyAction, string] => ['read', key]), ...operations];
 }
 
 /** Nothing under `prefix` is the system's own. */

@@ -1,6 +1,15 @@
-import { utf8Encode } from '@skerry/base';
-import { deliveryPrefix, recordKey, recordsUnder, type Answer } from '@skerry/protocol';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { regionId, utf8Encode } from '@skerry/base';
+import {
+  deliveryPrefix,
+  partitionOf,
+  recordKey,
+  recordsUnder,
+  reportBytesMax,
+  rolloutKeys,
+  ticketText,
+  type Answer,
+} from '@skerry/protocol';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';
 
@@ -82,4 +91,122 @@ it('a record that contains or lies in another one is refused, without naming the
   expect(outcomeOf(await admin.ask(setOf(recordOf('shopping/'), '{}')))).toBe('key');
   await admin.ask({ kind: 'delete', key: recordOf('bank/loans/'), consistent: true });
   expect(outcomeOf(await admin.ask(setOf(recordOf('bank/'), '{}')))).toBe('key');
+});
+
+describe('the records of a rollout', () => {
+  const keys = rolloutKeys('shop/');
+  const report = keys.report('p1');
+  const records = [keys.current, keys.start('r1'), keys.abort('r1'), keys.selection('p1'), recordOf('shop/')];
+  const reports = [report, keys.failure('r1', 'web-1')];
+  const grant = (lease: string, key: string) => ({ kind: 'leaseGrant', lease, key, ttlMs: 60_000 }) as const;
+  const writesOf = (key: string) => [setOf(key, '{}'), { kind: 'delete', key, consistent: false } as const];
+  let instance: TokenClient;
+
+  async function outcomes(client: TokenClient, operations: Parameters<TokenClient['ask']>[0][]): Promise<string[]> {
+    const answers = await Promise.all(operations.map((operation) => client.ask(operation)));
+    return [...new Set(answers.map(outcomeOf))];
+  }
+
+  beforeAll(async () => {
+    instance = await clientWith('instance', 'shop/', ['read', 'watch', 'report']);
+    for (const key of records) await admin.ask(setOf(key, '{}'));
+    await instance.ask(grant('mine', report));
+  });
+
+  it('"report" allows small reports on a lease, and no other write', async () => {
+    const lease = { lease: 'mine', key: report };
+    expect(await outcomes(instance, [setOf(report, '{}', 'mine'), setOf(reports[1] ?? '', '{}')])).toEqual(['key']);
+    expect(await outcomes(instance, [{ kind: 'leaseKeepAlive', ...lease }])).toEqual(['lease']);
+    const others = [...records, 'shop/a', rolloutKeys('bank/').report('p1')];
+    const leases = [...others, ''].map((key) => grant('other', key));
+    expect(await outcomes(instance, [...others.flatMap(writesOf), ...leases])).toEqual(['FORBIDDEN']);
+    const large = { kind: 'set', key: report, value: new Uint8Array(reportBytesMax + 1) } as const;
+    const txn = { kind: 'txn', compares: [], then: [], otherwise: [large] } as const;
+    expect(await outcomes(instance, [{ ...large, consistent: false }, txn])).toEqual(['BAD_REQUEST']);
+    expect(await outcomes(await clientWith('owner', 'shop/', ['write']), [setOf(keys.report('p2'), '')])).toEqual([
+      'key',
+    ]);
+  });
+
+  it('a token without "report" or "write" changes nothing', async () => {
+    const client = await clientWith('watcher', 'shop/', ['read', 'watch']);
+    const revoke = { kind: 'leaseRevoke', lease: 'mine', key: report } as const;
+    const operations = [...[...records, ...reports].flatMap(writesOf), grant('other', report), revoke];
+    expect(await outcomes(client, operations)).toEqual(['FORBIDDEN']);
+  });
+
+  it.each(['shopping/', 'shop/part/', '\0'])(
+    'a token for %j neither sees them nor uses their leases',
+    async (prefix) => {
+      const client = await clientWith(`other-${prefix.length}`, prefix, ['read', 'write', 'watch', 'report']);
+      const gets = [...records, ...reports].map((key) => ({ kind: 'get', key, consistent: true }) as const);
+      expect(await outcomes(client, [...gets, ...reports.flatMap(writesOf)])).toEqual(['FORBIDDEN']);
+      for (const start of [deliveryPrefix, keys.events(''), keys.report('')]) {
+        const seen = [...keysIn(await client.ask(list(start))), ...keysIn(await client.ask(watch(start)))];
+        expect(seen.filter((key) => key.includes('/shop/'))).toEqual([]);
+        expect(await client.ask({ kind: 'conflicts', prefix: start, limit: 10 })).toMatchObject({ entries: [] });
+      }
+      // Each partition has its own leases, so one of these keys reaches the instance's.
+      const revokes = [...'abcdefgh'].map(
+        (name) => ({ kind: 'leaseRevoke', lease: 'mine', key: prefix + name }) as const,
+      );
+      expect((await outcomes(client, revokes)).toSorted()).toEqual(['FORBIDDEN', 'LEASE_NOT_FOUND']);
+    },
+  );
+
+  it('a ticket shows a record only to those who may read it', async () => {
+    const txn = { kind: 'txn', compares: [], then: [{ kind: 'get', key: keys.current }], otherwise: [] } as const;
+    await admin.ask(txn);
+    const resolves = [0, 1].map((partition) => ({
+      kind: 'resolve' as const,
+      ticket: ticketText({ region: regionId('region-1'), partition, client: admin.client, sequence: admin.last }),
+    }));
+    const results = async (client: TokenClient): Promise<unknown[]> =>
+      (await Promise.all(resolves.map((one) => client.ask(one)))).flatMap((one) =>
+        one.kind === 'txn' ? one.results : [],
+      );
+    expect(await results(instance)).toMatchObject([{ key: keys.current }]);
+    expect(await results(await clientWith('teller', 'bank/', ['read', 'write']))).toEqual([]);
+  });
+
+  it('one renewal covers the leases of reports and of keys, and leaves out those of others', async () => {
+    const rules = [
+      { prefix: 'shop/', allow: ['report'] },
+      { prefix: 'app/', allow: ['write'] },
+    ];
+    const client = await secure.connect(await secure.token('both', rules));
+    const plain =
+      [...'abcdefgh'].map((name) => `app/${name}`).find((key) => partitionOf(key, 2) === partitionOf(report, 2)) ?? '';
+    await client.ask(grant('plain', plain));
+    const renew = (key: string) => ({ kind: 'renewLeases', leases: ['mine', 'plain'], key }) as const;
+    for (const key of [report, plain])
+      expect(await client.ask(renew(key))).toMatchObject({ kind: 'renewed', ended: [] });
+    expect(await instance.ask(renew(report))).toMatchObject({ kind: 'renewed', ended: ['plain'] });
+    expect(await outcomes(instance, [setOf(report, '{}', 'plain')])).toEqual(['FORBIDDEN']);
+  });
+
+  it('only the start of a rollout is refused in a nested prefix, and every key must be well-formed', async () => {
+    const nested = rolloutKeys('shop/eu/');
+    expect(await outcomes(admin, [setOf(nested.report('p1'), ''), setOf(nested.abort('r1'), '')])).toEqual(['key']);
+    const refused = [nested.current, rolloutKeys('shop').abort('r1'), `${deliveryPrefix}other/shop/\0`];
+    expect(
+      await outcomes(
+        admin,
+        refused.map((key) => setOf(key, '')),
+      ),
+    ).toEqual(['BAD_REQUEST']);
+    const then = [recordOf('shop/'), keys.promotion('r1'), keys.current].map(
+      (key) => ({ kind: 'set', key, value: utf8Encode('{}') }) as const,
+    );
+    expect(await outcomes(admin, [{ kind: 'txn', compares: [], then, otherwise: [] }])).toEqual(['txn']);
+  });
+});
+
+it('a role with "report" needs a finalized cluster', async () => {
+  const old = await SecureRegion.start(['a'], { partitions: 1, clusterVersion: '0.3' });
+  onTestFinished(() => old.region.stop());
+  const { body } = await old.http('PUT /v1/access/roles/web', {
+    body: { rules: [{ prefix: 'shop/', allow: ['report'] }] },
+  });
+  expect(body).toMatchObject({ code: 'UPGRADE_FIRST' });
 });

@@ -1,4 +1,12 @@
-import { deliveryPrefix, parseRecordKey, prefixesAbove, recordKey, recordsUnder } from '@skerry/protocol';
+import {
+  deliveryPrefix,
+  parseRecordKey,
+  prefixesAbove,
+  recordKey,
+  recordsUnder,
+  reportBytesMax,
+  rolloutKeys,
+} from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import type { Rights } from './rights.ts';
 
@@ -12,6 +20,11 @@ export function namesRecord(operation: Operation): boolean {
     case 'delete':
     case 'watch':
       return isRecord(operation);
+    case 'leaseGrant':
+    case 'leaseKeepAlive':
+    case 'renewLeases':
+    case 'leaseRevoke':
+      return isRecord(operation) && parseRecordKey(operation.key)?.kind === 'report';
     case 'list':
       return operation.prefix.startsWith(deliveryPrefix);
     case 'txn':
@@ -30,23 +43,41 @@ export function rightsFor(operation: Operation, rights: Rights): Rights {
   return namesRecord(operation) ? rights.withRecords : rights;
 }
 
+/** The rights that decide a key which a request reaches without naming it: through a lease, a ticket or a receipt. */
+export function rightsOver(key: string, rights: Rights): Rights {
+  return isRecord({ key }) ? rights.withRecords : rights;
+}
+
 /** A check that needs the responses to queries of the node itself. `refusal` returns null if the request may go on. */
 export interface RecordCheck {
   readonly queries: readonly ClientRequest[];
   readonly refusal: (answers: readonly Answer[]) => Answer | null;
 }
 
-/** Refuses an apply record whose prefix contains, or lies in, that of another one, because the two owners would erase each other's keys. */
-export function nestingCheck({ operation, timeoutMs }: ClientRequest): RecordCheck | null {
+/** Refuses malformed keys, large reports and nested prefixes. Null if the request may go on without a check. */
+export function recordCheck({ operation, timeoutMs }: ClientRequest): RecordCheck | null {
   const steps = operation.kind === 'txn' ? [...operation.then, ...operation.otherwise] : [operation];
-  const [key, ...others] = steps.flatMap((step) => (step.kind === 'set' && isRecord(step) ? [step.key] : []));
-  if (key === undefined) return null;
-  const prefix = parseRecordKey(key)?.prefix;
-  if (prefix === undefined || others.some((other) => other !== key))
-    return {
-      queries: [],
-      refusal: () => badRequest('a request can write the record of one prefix, which must end with "/"'),
-    };
+  const claimed = new Set<string>();
+  for (const step of steps) {
+    if (step.kind !== 'set' || !isRecord(step)) continue;
+    const record = parseRecordKey(step.key);
+    if (record === null) return refusing('the key of a record must name its kind and a prefix that ends with "/"');
+    if (record.kind === 'report' && step.value.length > reportBytesMax)
+      return refusing(`the report has ${step.value.length} bytes, the limit is ${reportBytesMax}`);
+    if (record.kind === 'apply' || step.key === rolloutKeys(record.prefix).current) claimed.add(record.prefix);
+  }
+  const [prefix] = claimed;
+  if (claimed.size > 1) return refusing('a request can apply to one prefix only');
+  return prefix === undefined ? null : nestingCheck(prefix, timeoutMs);
+}
+
+function refusing(detail: string): RecordCheck {
+  return { queries: [], refusal: () => badRequest(detail) };
+}
+
+/** Refuses to apply to a prefix that contains, or lies in, another applied one, because the two owners would erase each other's keys. */
+function nestingCheck(prefix: string, timeoutMs: ClientRequest['timeoutMs']): RecordCheck {
+  const key = recordKey('apply', prefix);
   const prefixes = [recordsUnder('apply', prefix), ...prefixesAbove(prefix).map((above) => recordKey('apply', above))];
   const queries = prefixes.map((under): ClientRequest => ({
     operation: { kind: 'list', prefix: under, after: '', limit: 2, keysOnly: true, consistent: true },

@@ -1,7 +1,7 @@
 import { withGrantRecord, type Answer, type ClientRequest } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, type Decision, type Show } from './decide.ts';
-import { namesRecord, nestingCheck, type RecordCheck } from './delivery-records.ts';
+import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { bytesIn, overLimitOf } from './rate-limit.ts';
 import { noRights } from './rights.ts';
@@ -69,10 +69,10 @@ export function judge(
     return announce({ kind: 'refuse', why: 'this API has no access to system keys' }, asked);
   if (decision.kind !== 'pass') return announce(decision, asked);
   if (isOfRecords && access.isFinalized?.() === false)
-    return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization('plan and apply') } };
+    return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization('plan, apply and rollouts') } };
   const queries = leaseQueries(request, rights);
   const judged = queries === null ? announce(decision, asked) : inquire(decision, queries, asked);
-  return isOfRecords ? after(nestingCheck(request), judged) : judged;
+  return isOfRecords ? after(recordCheck(request), judged) : judged;
 }
 
 function after(check: RecordCheck | null, judged: Judgement | Inquiry): Judgement | Inquiry {

@@ -6,7 +6,7 @@ import {
   type KeyInterval,
   type RangeOperation,
 } from '@skerry/protocol';
-import type { AccessAction, Rights } from './rights.ts';
+import type { KeyAction, Rights } from './rights.ts';
 
 export type IntervalOperation = RangeOperation | ChangesOperation;
 
@@ -32,12 +32,12 @@ export function allowedPartOf<T extends IntervalOperation>(operation: T, rights:
 }
 
 /** A watch that shows past values also reads the history. */
-function actionsOf(operation: IntervalOperation): readonly AccessAction[] {
+function actionsOf(operation: IntervalOperation): readonly KeyAction[] {
   if (operation.kind === 'range') return ['read'];
   return operation.fromRevision === undefined && operation.previous !== true ? ['watch'] : ['watch', 'read'];
 }
 
-export function intervalRefusal(action: AccessAction, { key, end }: KeyInterval): string {
+export function intervalRefusal(action: KeyAction, { key, end }: KeyInterval): string {
   const [from, to] = [JSON.stringify(key), JSON.stringify(end)];
   const keys = end === undefined ? from : end === '' ? `all keys from ${from} on` : `all keys from ${from} up to ${to}`;
   return `no access rule allows this caller to ${action} ${keys}`;

@@ -1,4 +1,4 @@
-import { allSteps, leasesPerRequestMax, noKey, type ProgramStep } from '@skerry/protocol';
+import { allSteps, leasesPerRequestMax, noKey, recordsUnder, type ProgramStep } from '@skerry/protocol';
 import {
   isForeignLease,
   leaseKeysIn,
@@ -7,13 +7,19 @@ import {
   type Answer,
   type ClientRequest,
   type LeaseKeys,
-  type LeaseUser,
   type NodeAnswer,
 } from '@skerry/replica';
 import type { Decision } from './decide.ts';
-import type { Rights } from './rights.ts';
+import { rightsOver } from './delivery-records.ts';
+import { withoutNested, type Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
+
+interface User {
+  /** The name of its token. */
+  readonly name: string | null;
+  readonly rights: Rights;
+}
 
 /** Tells the replica which leases and keys the caller of a `leases` operation may see. `name` is the name of its token. */
 export function withViewer(request: ClientRequest, name: string | null, rights: Rights): ClientRequest {
@@ -29,21 +35,17 @@ export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Ri
   if (rights.may('write', '')) return null;
   const uses = usesOf(operation);
   if (uses.length === 0) return null;
-  const prefixes = rights.under('write', '');
+  const reports = rights.withRecords.under('write', recordsUnder('report', ''));
+  const prefixes = withoutNested([...rights.under('write', ''), ...reports]);
   return uses.map(({ key, leases }) => leaseQueryRequest(key, { leases, prefixes }, timeoutMs));
 }
 
 /**
  * Attaching, renewing and revoking need write access to the key that the lease was granted with. A lease without a record of that key
- * needs write access to all of its keys, unless the caller's token, `name`, granted it without a key.
+ * needs write access to all of its keys, unless the caller's token granted it without a key.
  * A lease that does not exist is left for the replica to report.
  */
-export function decideLeases(
-  request: ClientRequest,
-  answers: readonly Answer[],
-  { name, rights }: { readonly name: string | null; readonly rights: Rights },
-): Decision {
-  const user = { name, prefixes: rights.under('write', '') };
+export function decideLeases(request: ClientRequest, answers: readonly Answer[], user: User): Decision {
   const failure = answers.find((answer) => answer.kind !== 'renewed' || answer.timeout);
   if (failure !== undefined) return { kind: 'answer', answer: failure.kind === 'error' ? failure : noQuorum };
   const foreign = new Set(answers.flatMap((answer) => foreignLeases(leaseKeysIn(answer), user)));
@@ -70,10 +72,11 @@ const noQuorum: Answer = {
 };
 
 /** After a split, several partitions report on one lease, and only one of them has its record. */
-function foreignLeases(reports: readonly LeaseKeys[], user: LeaseUser): readonly string[] {
+function foreignLeases(reports: readonly LeaseKeys[], { name, rights }: User): readonly string[] {
   const recorded = new Set(reports.filter(({ grantKey }) => grantKey !== null).map(({ lease }) => lease));
   const isForeign = (report: LeaseKeys): boolean =>
-    (report.grantKey !== null || !recorded.has(report.lease)) && isForeignLease(report, user);
+    (report.grantKey !== null || !recorded.has(report.lease)) &&
+    isForeignLease(report, { name, prefixes: rightsOver(report.grantKey ?? '', rights).under('write', '') });
   return reports.filter(isForeign).map(({ lease }) => lease);
 }
 

@@ -1,5 +1,6 @@
 import { parseTicket } from '@skerry/protocol';
 import { orderIn, type ClientRequest, type KeyedAnswer, type NodeAnswer } from '@skerry/replica';
+import { rightsOver } from './delivery-records.ts';
 import { visiblePartOf } from './programs.ts';
 import type { Rights } from './rights.ts';
 
@@ -19,8 +20,9 @@ export function usesReservedId({ operation, id }: ClientRequest): boolean {
 export function showOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
   const { subject, ...rest } = given as Partial<KeyedAnswer>;
   const answer = rest as NodeAnswer;
-  if (rights.may('read', subject ?? '')) return answer;
-  const mayWrite = subject !== undefined && rights.may('write', subject);
+  const may = (action: 'read' | 'write', key: string): boolean => rightsOver(key, rights).may(action, key);
+  if (may('read', subject ?? '')) return answer;
+  const mayWrite = subject !== undefined && may('write', subject);
   switch (answer.kind) {
     case 'key': {
       // Without a value, the version is that of the ticket's own write.
@@ -30,8 +32,8 @@ export function showOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
     }
     case 'txn': {
       const results = answer.results.flatMap((result) => {
-        if (rights.may('read', result.key)) return [result];
-        return rights.may('write', result.key) ? [{ ...result, value: null }] : [];
+        if (may('read', result.key)) return [result];
+        return may('write', result.key) ? [{ ...result, value: null }] : [];
       });
       return { ...answer, results };
     }

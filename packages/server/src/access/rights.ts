@@ -8,9 +8,15 @@ import {
   type KeyInterval,
 } from '@skerry/protocol';
 
-/** What a rule can allow. `operate` is administration: members, regions, leadership, access rules. It has no prefix but ''. */
-export const accessActions = ['read', 'write', 'watch', 'operate'] as const;
+/**
+ * What a rule can allow. `operate` is administration: members, regions, leadership, access rules. It has no prefix but ''.
+ * `report` is `write` on the reports about a prefix, and on nothing else.
+ */
+export const accessActions = ['read', 'write', 'watch', 'report', 'operate'] as const;
 export type AccessAction = (typeof accessActions)[number];
+
+/** The actions that a key is checked for. */
+export type KeyAction = Exclude<AccessAction, 'report'>;
 
 export interface AccessRule {
   /** Of the keys that it is about; '' are all. */
@@ -27,7 +33,7 @@ export function isOwnKey(key: string): boolean {
 
 /** What all rules of a caller allow together. A rule allows and never forbids. */
 export class Rights {
-  readonly #prefixes: Readonly<Record<AccessAction, readonly string[]>>;
+  readonly #prefixes: Readonly<Record<KeyAction, readonly string[]>>;
   readonly rules: readonly AccessRule[];
   readonly #includesRecords: boolean;
   #withRecords: Rights | null = null;
@@ -35,7 +41,7 @@ export class Rights {
   constructor(rules: readonly AccessRule[], { includesRecords = false }: { readonly includesRecords?: boolean } = {}) {
     this.rules = rules;
     this.#includesRecords = includesRecords;
-    const of = (action: AccessAction): readonly string[] =>
+    const of = (action: KeyAction): readonly string[] =>
       withoutNested(rules.filter(({ allow }) => allow.includes(action)).map(({ prefix }) => prefix));
     this.#prefixes = { read: of('read'), write: of('write'), watch: of('watch'), operate: of('operate') };
   }
@@ -47,11 +53,15 @@ export class Rights {
   /** The rights of a call that names a delivery record. A rule for a prefix also covers the records about all of that prefix. */
   get withRecords(): Rights {
     if (this.#includesRecords) return this;
+    if (this.#withRecords !== null) return this.#withRecords;
     // A rule for a prefix of the system keys would cover the records of every prefix.
     const rules = this.rules.filter(({ prefix }) => !prefix.startsWith('\0'));
-    const ofRecords = (rule: AccessRule): AccessRule[] =>
-      recordKinds.map((kind) => ({ ...rule, prefix: recordsUnder(kind, rule.prefix) }));
-    return (this.#withRecords ??= new Rights([...rules, ...rules.flatMap(ofRecords)], { includesRecords: true }));
+    const ofRecords = ({ prefix, allow }: AccessRule): AccessRule[] =>
+      recordKinds.map((kind) => ({
+        prefix: recordsUnder(kind, prefix),
+        allow: kind === 'report' && allow.includes('report') ? [...allow, 'write'] : allow,
+      }));
+    return (this.#withRecords = new Rights([...rules, ...rules.flatMap(ofRecords)], { includesRecords: true }));
   }
 
   /** True of the keys that no rule can allow. */
@@ -59,12 +69,12 @@ export class Rights {
     return isOwnKey(key) && !(this.#includesRecords && key.startsWith(deliveryPrefix));
   }
 
-  may(action: AccessAction, key: string): boolean {
+  may(action: KeyAction, key: string): boolean {
     return !this.hides(key) && isCovered(key, this.#prefixes[action]);
   }
 
   /** True if the rules allow the action on every key of the interval. No interval includes the system's own keys. */
-  covers(action: AccessAction, interval: KeyInterval): boolean {
+  covers(action: KeyAction, interval: KeyInterval): boolean {
     const { key, end } = interval;
     if (end === undefined) return this.may(action, key);
     // The prefixes are sorted, so those that adjoin each other follow each other.
@@ -82,7 +92,7 @@ export class Rights {
    * The prefixes that hold what is allowed of the keys under `prefix`, in the order of keys; none of them lies in another one.
    * `prefix` alone: all of it.
    */
-  under(action: AccessAction, prefix: string): readonly string[] {
+  under(action: KeyAction, prefix: string): readonly string[] {
     const allowed = this.#prefixes[action];
     return isCovered(prefix, allowed) ? [prefix] : allowed.filter((each) => each.startsWith(prefix));
   }

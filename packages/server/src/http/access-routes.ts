@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { auditRoutes, auditUnauthenticated, markAudited } from '../access/audit-routes.ts';
 import { callerOf, requireOperate, senderOf, setCaller } from '../access/callers.ts';
+import { needsFinalization } from '../access/guard.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import {
   newToken,
@@ -72,6 +73,9 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
     enter(request);
     const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
+    // A node of 0.3 would ignore the whole role.
+    if (record.rules.some(({ allow }) => allow.includes('report')) && !access.isFinalized())
+      throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "report"'));
     const prefixes = record.rules.map(({ prefix }) => prefix);
     const warnings = [
       ...prefixWarnings(`role ${name}: the prefix`, prefixes),
