@@ -259,6 +259,9 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../client
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../protocol
     devDependencies:
       zod:
         specifier: 'catalog:'

@@ -1,11 +1,14 @@
-import { SkerryError, type Client } from '@skerry/client';
+import type { Client, Runtime, SkerryError } from '@skerry/client';
 import { readCache, writeCache, type Cached, type Kept } from './cache.ts';
 import type { Binding, Format, Raw } from './entries.ts';
-import type { RolloutOptions } from './instance-types.ts';
+import type { InstanceClient, InstanceProblem, RolloutOptions } from './instance-types.ts';
+import { Instance } from './instance.ts';
 import { judge, type Verdict } from './judge.ts';
-import { bindingOf, Layers } from './layers.ts';
+import { bindingOf, Layers, type Layered } from './layers.ts';
 import { describeIssues, type ConfigIssue, type StandardSchema } from './schema.ts';
-import type { Bound } from './store-state.ts';
+import { causeOf, followSource, messageOf } from './source.ts';
+import { passed, systemRuntime } from './timing.ts';
+import { versionOf, type Version } from './version.ts';
 
 /** The parts of a client that {@link bindConfig} uses. `home` is needed only for `{region}`. */
 export type ConfigClient = Pick<Client, 'watch' | 'close'> & { readonly home?: string };
@@ -81,8 +84,6 @@ export class ConfigError extends Error {
 const startTimeoutMsDefault = 3_000;
 /** Keys that a problem names. */
 const keysNamedMax = 5;
-const retryMsMin = 500;
-const retryMsMax = 10_000;
 
 /**
  * Binds a key or a prefix to a schema, and keeps the configuration up to date. Resolves with the configuration from the
@@ -90,9 +91,19 @@ const retryMsMax = 10_000;
  * {@link ConfigError} if neither has a valid configuration.
  */
 export async function bindConfig<T>(source: ConfigSource, options: ConfigOptions<T>): Promise<Config<T>> {
-  const config = new Config<T>(options);
+  const config = new Config<T>(options, runtimeOf(source, options.rollout));
   await config.start(source, options);
   return config;
+}
+
+function runtimeOf(source: ConfigSource, rollout: RolloutOptions | undefined): Runtime {
+  if (rollout === undefined) return systemRuntime;
+  return rollout.runtime ?? (typeof source === 'function' ? systemRuntime : asInstanceClient(source).runtime);
+}
+
+function asInstanceClient(client: ConfigClient): InstanceClient {
+  if (!('lease' in client && 'runtime' in client)) throw new TypeError('the option rollout requires a complete client');
+  return client as InstanceClient;
 }
 
 /** A configuration that updates as its keys change. It always holds the last value that passed validation. */
@@ -113,6 +124,11 @@ export class Config<T> {
   /** Why what is in the store is not what `value` has. */
   #problem: ConfigProblem | null = null;
   readonly #layers: Layers;
+  readonly #runtime: Runtime;
+  /** With the option `rollout`, the instance decides which values are validated, used and cached. */
+  readonly #instance: Instance<T> | null;
+  /** The last problem that the instance found with stored values. */
+  #invalid: ConfigProblem | null = null;
   /** The cluster has shown a state that was not marked `behind`. */
   #hasSeenAll = false;
   /** What this process last wrote to the cache. */
@@ -122,9 +138,11 @@ export class Config<T> {
   #following: Promise<void> = Promise.resolve();
 
   /** @internal Use {@link bindConfig} to create a configuration. */
-  constructor({ key, prefix, schema, format = 'json', cache, onProblem }: ConfigOptions<T>) {
+  constructor({ key, prefix, schema, format = 'json', cache, rollout, onProblem }: ConfigOptions<T>, runtime: Runtime) {
     this.#binding = bindingOf(key, prefix);
-    this.#layers = new Layers(this.#binding);
+    this.#layers = new Layers(this.#binding, runtime);
+    this.#runtime = runtime;
+    this.#instance = rollout === undefined ? null : this.#newInstance(rollout);
     this.#schema = schema;
     this.#format = format;
     this.#file = cache ?? null;
@@ -196,7 +214,7 @@ export class Config<T> {
     }
   }
 
-  /** Stops updating, and keeps the last value. If the source was a function, this also closes its client. */
+  /** Stops updating, and keeps the last value, unless that is a rollout's candidate. If the source was a function, this also closes its client. */
   async close(): Promise<void> {
     this.#ended.abort();
     await this.#following;
@@ -215,7 +233,7 @@ export class Config<T> {
     const first = new Promise<void>((resolve) => {
       this.#following = this.#follow(source, resolve);
       void this.#following.then(resolve);
-      void passed(startTimeoutMs, late.signal).then(resolve);
+      void passed(this.#runtime, startTimeoutMs, late.signal).then(resolve);
     });
     await first;
     late.abort();
@@ -240,52 +258,25 @@ export class Config<T> {
 
   /** Reads the store until it is closed. `settled`: what is there has been looked at for the first time. */
   async #follow(source: ConfigSource, settled: () => void): Promise<void> {
-    for (let failures = 0; !this.#ended.signal.aborted; failures++) {
-      let client: ConfigClient | null = null;
-      try {
-        client = typeof source === 'function' ? await this.#connect(source) : source;
-        if (client === null) return;
-        await this.#layers.follow(client, this.#ended.signal, async (state) => {
+    const { signal } = this.#ended;
+    const instance = this.#instance;
+    const follow = (client: ConfigClient, succeeded: () => void): Promise<void> => {
+      const watch = (register?: () => void): Promise<void> =>
+        this.#layers.follow(client, signal, async (state) => {
           await this.#judge(state);
-          failures = 0;
+          succeeded();
           settled();
+          if (this.#hasSeenAll) register?.();
         });
-      } catch (error) {
-        if (this.#ended.signal.aborted) return;
-        this.#report({
-          kind: 'unreachable',
-          message: error instanceof Error ? error.message : String(error),
-          issues: [],
-          ...(error instanceof SkerryError ? { code: error.code } : {}),
-        });
-        // A client of the caller that is closed stays so.
-        if (error instanceof SkerryError && error.code === 'CLOSED' && typeof source !== 'function') return;
-      } finally {
-        if (client !== null && typeof source === 'function') await client.close();
-      }
-      const pauseMs = Math.min(retryMsMax, retryMsMin * 2 ** Math.min(failures, 10));
-      await passed(pauseMs, this.#ended.signal);
-    }
+      return instance === null ? watch() : instance.during(asInstanceClient(client), watch);
+    };
+    const onError = (error: unknown): void => this.#report({ kind: 'unreachable', issues: [], ...causeOf(error) });
+    await followSource(source, { runtime: this.#runtime, signal, follow, onError });
+    await instance?.close();
   }
 
-  /** null: it was closed meanwhile. */
-  async #connect(connect: () => Promise<ConfigClient>): Promise<ConfigClient | null> {
-    const connecting = connect();
-    let onEnd = (): void => {};
-    const ended = new Promise<null>((resolve) => {
-      onEnd = () => resolve(null);
-      this.#ended.signal.addEventListener('abort', onEnd);
-    });
-    try {
-      const client = await Promise.race([connecting, ended]);
-      if (client === null) connecting.then((late) => late.close()).catch(() => {});
-      return client;
-    } finally {
-      this.#ended.signal.removeEventListener('abort', onEnd);
-    }
-  }
-
-  async #judge({ entries, olderKeys, isBehind, region }: Bound): Promise<void> {
+  async #judge(state: Layered): Promise<void> {
+    const { entries, isBehind, region } = state;
     this.#hasSeenAll ||= !isBehind;
     // The cache has no versions to compare with, so it stays in effect until a node that is not behind has responded.
     if (!this.#hasSeenAll) {
@@ -295,28 +286,57 @@ export class Config<T> {
       if (this.#problem?.message !== message) this.#report({ kind: 'behind', message, issues: [] });
       if (isCached) return;
     }
-    const result = await this.#validate(entries);
-    if ('issues' in result) {
-      const { issues } = result;
-      this.#report({ kind: 'invalid', message: `the configuration is invalid: ${describeIssues(issues)}`, issues });
+    if (this.#instance !== null) {
+      await this.#instance.take(state);
+      if (this.#instance.failure === null) this.#noteValid(state);
+      else this.#problem = this.#invalid;
       return;
     }
+    const result = await this.#validate(entries);
+    if ('issues' in result) return this.#report(invalid(result.issues));
+    this.#noteValid(state);
+    const text = textOf(entries);
+    if (this.#good?.text === text && this.#isSaved(text)) return;
+    this.#use(result.value, text);
+    if (this.#hasSeenAll) this.#save(entries, text);
+  }
+
+  #noteValid({ olderKeys, region }: Layered): void {
     if (olderKeys.length > 0) this.#reportBehind(olderKeys, region);
     else if (this.#hasSeenAll) this.#problem = null;
-    const kept = entries as ReadonlyMap<string, Kept>;
-    const text = textOf(kept);
-    const savedMs = Date.now();
+  }
+
+  #use(validated: T, text: string): void {
     const isNew = this.#good?.text !== text;
-    const home = this.#layers.region;
-    if (!isNew && this.#saved?.text === text && this.#saved.home === home) return;
-    this.#good = { value: isNew ? result.value : (this.#good?.value ?? result.value), origin: 'store', savedMs, text };
-    if (this.#hasSeenAll) {
-      this.#saved = { text, home };
-      this.#keep({ savedMs, home, entries: kept });
-    }
-    const { value } = this.#good;
+    const value = isNew ? validated : (this.#good?.value ?? validated);
+    this.#good = { value, origin: 'store', savedMs: Date.now(), text };
     // What a listener throws is its own failure, and not one of the store.
     if (isNew) for (const listener of this.#changeListeners) queueMicrotask(() => listener(value));
+  }
+
+  #newInstance(options: RolloutOptions): Instance<T> {
+    const check = async ({ entries, rollout }: Version): Promise<T> => {
+      const result = await this.#validate(entries);
+      if ('value' in result) return result.value;
+      const problem = invalid(result.issues);
+      if (rollout === null) this.#report((this.#invalid = problem));
+      // The reason is shown on other people's screens, and the errors of JSON.parse quote the value.
+      throw new Error(problem.message.replace(/Unexpected token .*? is not valid JSON/gs, 'not valid JSON'));
+    };
+    const activate = ({ entries }: Version, value: T): void => {
+      const text = textOf(entries);
+      if (text !== this.#good?.text) this.#use(value, text);
+    };
+    const keep = ({ entries }: Version): void => {
+      const text = textOf(entries);
+      if (this.#problem?.kind === 'invalid') this.#problem = null;
+      this.#use(this.value, text);
+      this.#save(entries, text);
+    };
+    const onProblem = ({ kind, ...problem }: InstanceProblem): void => {
+      if (kind !== 'check') this.#tell({ kind: kind === 'report' ? 'unreachable' : 'invalid', issues: [], ...problem });
+    };
+    return new Instance({ ...options, runtime: this.#runtime }, { check, activate, keep, onProblem });
   }
 
   #validate(entries: ReadonlyMap<string, Raw>): Promise<Verdict<T>> {
@@ -336,18 +356,26 @@ export class Config<T> {
       if ('issues' in result)
         throw new Error(`the cached configuration in ${this.#file} is invalid: ${describeIssues(result.issues)}`);
       this.#good ??= { value: result.value, origin: 'cache', savedMs: cached.savedMs, text: textOf(cached.entries) };
+      this.#instance?.seed(versionOf(cached.entries), result.value);
     } catch (error) {
-      this.#tell({ kind: 'cache', message: error instanceof Error ? error.message : String(error), issues: [] });
+      this.#tell({ kind: 'cache', message: messageOf(error), issues: [] });
     }
   }
 
-  #keep(cached: Cached): void {
+  #isSaved(text: string): boolean {
+    return this.#saved?.text === text && this.#saved.home === this.#layers.region;
+  }
+
+  #save(entries: ReadonlyMap<string, Raw>, text: string): void {
+    const home = this.#layers.region;
+    const cached: Cached = { savedMs: this.savedMs, home, entries: entries as ReadonlyMap<string, Kept> };
+    this.#saved = { text, home };
     const file = this.#file;
     if (file === null) return;
     this.#written = this.#written
       .then(() => writeCache(file, this.#binding, cached))
       .catch((error: unknown) => {
-        this.#tell({ kind: 'cache', message: error instanceof Error ? error.message : String(error), issues: [] });
+        this.#tell({ kind: 'cache', message: messageOf(error), issues: [] });
       });
   }
 
@@ -367,28 +395,14 @@ export class Config<T> {
   }
 }
 
-/** Equal for equal entries. */
-function textOf(entries: ReadonlyMap<string, Kept>): string {
-  const sorted = [...entries].toSorted(([a], [b]) => (a < b ? -1 : 1));
-  return JSON.stringify(
-    sorted.map(([key, raw]) => [
-      key,
-      raw.kind,
-      raw.kind === 'register' ? Buffer.from(raw.bytes).toString('base64') : raw.value,
-    ]),
-  );
+function invalid(issues: readonly ConfigIssue[]): ConfigProblem {
+  return { kind: 'invalid', message: `the configuration is invalid: ${describeIssues(issues)}`, issues };
 }
 
-/** Resolves after that time, or when `signal` is aborted. */
-function passed(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal.addEventListener('abort', end);
-    if (signal.aborted) end();
-  });
+/** Equal for equal entries. */
+function textOf(entries: ReadonlyMap<string, Raw>): string {
+  const sorted = [...entries].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return JSON.stringify(
+    sorted.map(([key, raw]) => [key, raw.kind === 'register' ? Buffer.from(raw.bytes).toString('base64') : raw]),
+  );
 }

@@ -1,9 +1,17 @@
-import type { Client } from '@skerry/client';
+import type { Client, Runtime } from '@skerry/client';
 import type { Binding } from './entries.ts';
-import { StoreState, type Bound } from './store-state.ts';
+import { StoreState, type Bound, type LayerState } from './store-state.ts';
+import { systemRuntime } from './timing.ts';
 
 /** The parts of a client that a binding reads through. `home` is needed only for `{region}`. */
 export type Watcher = Pick<Client, 'watch'> & { readonly home?: string };
+
+/** The overlaid entries of a binding, and the layers that they come from. */
+export interface Layered extends Bound {
+  readonly layers: readonly (readonly [target: string, state: LayerState])[];
+  /** False if the target is a single key. */
+  readonly isPrefix: boolean;
+}
 
 const regionPlaceholder = '{region}';
 /** The client has no event for `setHome()`, and its watches need not move when the home changes. */
@@ -24,41 +32,47 @@ export function bindingOf(key: string | undefined, prefix: string | readonly str
 export class Layers {
   readonly #templates: readonly string[];
   readonly #isPrefix: boolean;
+  readonly #runtime: Runtime;
   /** By key or prefix. A state outlives its watch, so that values do not go back after a reconnect. */
   readonly #states = new Map<string, StoreState>();
   /** The region that `{region}` stands for. It is null before the first connection, and if the binding has no `{region}`. */
   region: string | null = null;
 
-  constructor(binding: Binding) {
+  constructor(binding: Binding, runtime: Runtime = systemRuntime) {
+    this.#runtime = runtime;
     this.#templates = 'prefixes' in binding ? binding.prefixes : ['key' in binding ? binding.key : binding.prefix];
     this.#isPrefix = !('key' in binding);
   }
 
   /** Calls `onState` for each complete state, one call at a time, until a watch ends or fails. */
-  async follow(client: Watcher, signal: AbortSignal, onState: (state: Bound) => Promise<void>): Promise<void> {
+  async follow(client: Watcher, signal: AbortSignal, onState: (state: Layered) => Promise<void>): Promise<void> {
     const isRegional = this.#templates.some((template) => template.includes(regionPlaceholder));
     if (!isRegional) return this.#watchAll(client, signal, onState);
     do {
       if (!client.home) throw new TypeError(`${regionPlaceholder} requires a client with a home region`);
       this.region = client.home;
       const moved = new AbortController();
-      const timer = setInterval(() => client.home !== this.region && moved.abort(), homeCheckMs).unref();
+      const checkHome = (): void => {
+        if (client.home === this.region) cancel = this.#runtime.setTimer(homeCheckMs, checkHome);
+        else moved.abort();
+      };
+      let cancel = this.#runtime.setTimer(homeCheckMs, checkHome);
       try {
         await this.#watchAll(client, AbortSignal.any([signal, moved.signal]), onState);
       } catch (error) {
         if (!moved.signal.aborted) throw error;
       } finally {
-        clearInterval(timer);
+        cancel();
       }
     } while (client.home !== this.region && !signal.aborted);
   }
 
-  async #watchAll(client: Watcher, signal: AbortSignal, onState: (state: Bound) => Promise<void>): Promise<void> {
+  async #watchAll(client: Watcher, signal: AbortSignal, onState: (state: Layered) => Promise<void>): Promise<void> {
     const { region } = this;
     const resolved = this.#templates.map((template) => template.split(regionPlaceholder).join(region ?? ''));
     const targets = new Set(resolved);
     for (const target of this.#states.keys()) if (!targets.has(target)) this.#states.delete(target);
-    const latest = new Map<string, Bound>();
+    const latest = new Map<string, LayerState>();
     const stop = new AbortController();
     const options = { prefix: this.#isPrefix, cursor: '', as: 'bytes' as const };
     let delivered = Promise.resolve();
@@ -71,7 +85,8 @@ export class Layers {
         latest.set(target, state);
         // Defaults without their overrides are a configuration that nobody stored.
         if (latest.size < targets.size) continue;
-        delivered = delivered.then(() => onState(overlay(resolved.map((each) => [each, latest.get(each) as Bound]))));
+        const layers = (): Layered['layers'] => resolved.map((each) => [each, latest.get(each) as LayerState]);
+        delivered = delivered.then(() => onState(overlay(layers(), this.#isPrefix)));
         await delivered;
       }
     };
@@ -86,7 +101,7 @@ export class Layers {
 }
 
 /** The resulting entries are keyed by name: the key without its prefix. */
-function overlay(layers: readonly (readonly [prefix: string, state: Bound])[]): Bound {
+function overlay(layers: Layered['layers'], isPrefix: boolean): Layered {
   const states = layers.map(([, state]) => state);
   const lagging = states.find(({ isBehind, olderKeys }) => isBehind || olderKeys.length > 0);
   return {
@@ -96,5 +111,7 @@ function overlay(layers: readonly (readonly [prefix: string, state: Bound])[]): 
     olderKeys: [...new Set(states.flatMap(({ olderKeys }) => olderKeys))],
     isBehind: states.some(({ isBehind }) => isBehind),
     region: (lagging ?? states[0])?.region ?? '',
+    layers,
+    isPrefix,
   };
 }

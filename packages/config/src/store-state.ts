@@ -18,6 +18,18 @@ export interface Bound {
   readonly region: string;
 }
 
+/** The state of one watched key or prefix, with what an instance needs to compare it with a candidate. */
+export interface LayerState extends Bound {
+  /** `entries` with their versions. */
+  readonly held: ReadonlyMap<string, Entry>;
+  /** The versions of the latest deletes, by key. */
+  readonly deleted: ReadonlyMap<string, string>;
+  /** How often the watch has started over, each of which can hide changes. */
+  readonly resets: number;
+}
+
+const deletedMax = 1_000;
+
 /**
  * The entries that a watch has told of, none of which goes back. Region 1 is lost with a value that it had sent to nobody: region 2
  * shows the one before it, and the newer one stays until region 2 has it too, or something newer still.
@@ -26,13 +38,16 @@ export class StoreState {
   #shown = new Map<string, Entry>();
   /** What was given out last. */
   #held = new Map<string, Entry>();
+  readonly #deleted = new Map<string, string>();
+  #states = 0;
   #isBehind = false;
   /** The last batch was marked `behind`, and was no part of a state. */
   #wasChangeBehind = false;
 
   /** null: there is more to come before it can be judged. */
-  async take({ events, reset, resetBegins, behind, region }: WatchBatch<Uint8Array>): Promise<Bound | null> {
+  async take({ events, reset, resetBegins, behind, region }: WatchBatch<Uint8Array>): Promise<LayerState | null> {
     if (resetBegins === true) this.#shown = new Map();
+    if (reset === 'last') this.#states++;
     const wasBehind = this.#isBehind;
     // A node of 0.2 marks only the state, so an unmarked change right after the state does not mean that it has caught up.
     if (reset !== undefined || behind === true || events.length === 0 || this.#wasChangeBehind)
@@ -55,11 +70,18 @@ export class StoreState {
       olderKeys,
       isBehind: this.#isBehind,
       region,
+      held: newest,
+      deleted: this.#deleted,
+      resets: this.#states - 1,
     };
   }
 
   #delete(key: string, version: string): void {
     this.#shown.delete(key);
+    this.#deleted.delete(key);
+    this.#deleted.set(key, version);
+    const [oldest = ''] = this.#deleted.keys();
+    if (this.#deleted.size > deletedMax) this.#deleted.delete(oldest);
     const held = this.#held.get(key);
     if (held !== undefined && compareText(held.version, version) < 0) this.#held.delete(key);
   }

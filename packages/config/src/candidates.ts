@@ -1,0 +1,226 @@
+import { compareText } from '@skerry/base';
+import { reportLeaseMs, type RolloutStart } from '@skerry/protocol';
+import type { Layered } from './layers.ts';
+import type { LayerState } from './store-state.ts';
+
+/*
+ * Decides which values of a candidate an instance runs in place of the stored ones (I22, I23). This is a state machine without I/O.
+ * Every record and every watched prefix arrives through its own watch, so no order between them is assumed.
+ */
+
+/** What has arrived of one rollout. */
+export interface RolloutView {
+  /** Null if it has not arrived yet, or is gone. */
+  readonly start: RolloutStart | null;
+  readonly startVersion: string;
+  readonly isAborted: boolean;
+  readonly isPromoted: boolean;
+  /** An instance of this name has stored a failure, possibly before a restart. */
+  readonly hasFailed: boolean;
+}
+
+interface Change {
+  readonly key: string;
+  readonly bytes: Uint8Array | null;
+  readonly replaces: string | null;
+}
+
+/** A candidate that the instance has begun to run. */
+export interface Trial {
+  readonly id: string;
+  readonly bakeMs: number;
+  /** Only those of keys that the instance reads. */
+  readonly changes: readonly Change[];
+  /** A key that the candidate must not change, because it lies outside the rollout's prefix. */
+  readonly foreignKey: string | null;
+  readonly startVersion: string;
+  readonly selectedMs: number;
+  /** The keys whose stored value has been seen to become the candidate's or, after the promotion, a newer one. */
+  readonly landed: Set<string>;
+  /** When the rollout was seen to end. Null while it is open. */
+  endedMs: number | null;
+}
+
+/** Values that replace stored ones, by whole key. Null removes the key. */
+export interface Overrides {
+  readonly rollout: string;
+  readonly values: ReadonlyMap<string, Uint8Array | null>;
+}
+
+/** How long a candidate outlasts a rollout that ended without an abort or a promotion, either of which may still be on its way. */
+export const outcomeWaitMs = 10_000;
+/** Replaces {@link outcomeWaitMs} if a promotion is likely. It also limits the wait for a key whose promotion and undo may have been missed. */
+export const promotionWaitMs = 60_000;
+const finishedMax = 100;
+
+export class Candidates {
+  readonly #prefix: string;
+  /** The rollout that the record `current` names. */
+  current: string | null = null;
+  #selected: { readonly id: string; readonly atMs: number } | null = null;
+  readonly #views = new Map<string, RolloutView>();
+  /** Rollouts whose candidate never starts again, the oldest first. */
+  readonly #finished = new Set<string>();
+  /** The candidate that runs and is not known to be promoted. */
+  trial: Trial | null = null;
+  /** Promoted candidates, which hide the versions that they replace. The last one stays, because a failover can bring a deleted key back. */
+  #promoted: Trial[] = [];
+  #resets = 0;
+  /** When a watch of the stored keys last started over, which can hide changes. */
+  #resetMs = Number.NEGATIVE_INFINITY;
+  /** When {@link step} must run again even without news. */
+  dueMs = Number.POSITIVE_INFINITY;
+
+  constructor(prefix: string) {
+    this.#prefix = prefix;
+  }
+
+  /** The rollouts whose records are needed. */
+  get watched(): readonly string[] {
+    return [this.trial?.id, this.#selected?.id].filter((id): id is string => !!id && !this.#finished.has(id));
+  }
+
+  isPromoted(id: string): boolean {
+    return this.#promoted.some((trial) => trial.id === id);
+  }
+
+  select(id: string, nowMs: number): void {
+    if (this.#selected?.id !== id) this.#selected = { id, atMs: nowMs };
+  }
+
+  see(id: string, view: RolloutView): void {
+    this.#views.set(id, view);
+  }
+
+  /** Ends the trial for good. */
+  drop(): void {
+    if (this.trial !== null) this.#finish(this.trial.id);
+    this.trial = null;
+  }
+
+  /** A selection and its trial end with the registration. */
+  unregister(): void {
+    this.drop();
+    this.current = this.#selected = null;
+    this.#views.clear();
+  }
+
+  /** Must see every change of the records and of the stored keys. Returns null if the stored values apply. */
+  step(stored: Layered, nowMs: number): Overrides | null {
+    const resets = stored.layers.reduce((sum, [, layer]) => sum + layer.resets, 0);
+    if (resets !== this.#resets) [this.#resets, this.#resetMs] = [resets, nowMs];
+    this.dueMs = Number.POSITIVE_INFINITY;
+    if (this.trial !== null) this.#review(this.trial, stored, nowMs);
+    this.#begin(stored);
+    const { watched } = this;
+    for (const id of this.#views.keys()) if (!watched.includes(id)) this.#views.delete(id);
+    const held = this.#promoted.map((trial) => ({ trial, changes: this.#held(trial, stored, nowMs) }));
+    this.#promoted = held.filter((one) => one.changes.length > 0 || one === held.at(-1)).map(({ trial }) => trial);
+    const rollout = (this.trial ?? held.findLast(({ changes }) => changes.length > 0)?.trial)?.id;
+    if (rollout === undefined) return null;
+    const changes = [...held.flatMap((one) => one.changes), ...(this.trial?.changes ?? [])];
+    return { rollout, values: new Map(changes.map(({ key, bytes }) => [key, bytes])) };
+  }
+
+  #begin(stored: Layered): void {
+    if (this.#selected === null) return;
+    const { id, atMs } = this.#selected;
+    const view = this.#views.get(id);
+    if (view === undefined || this.#finished.has(id) || this.trial?.id === id) return;
+    if (view.isAborted || view.isPromoted || view.hasFailed) return this.#finish(id);
+    const { start, startVersion } = view;
+    if (this.trial !== null || this.current !== id || start?.id !== id) return;
+    const trial: Trial = {
+      id,
+      bakeMs: start.bakeMs,
+      changes: start.changes
+        .filter(({ key }) => layerOf(stored, key) !== undefined)
+        .map(({ key, value, encoding, replaces }) => ({
+          key,
+          bytes: value === null ? null : new Uint8Array(Buffer.from(value, encoding ?? 'utf8')),
+          replaces,
+        })),
+      foreignKey: start.changes.find(({ key }) => !key.startsWith(this.#prefix))?.key ?? null,
+      startVersion,
+      selectedMs: atMs,
+      landed: new Set(),
+      endedMs: null,
+    };
+    // A key that is missing, or that should be missing, has no version to tell lag from a hotfix. The instance waits in both cases.
+    const positions = trial.changes.map((change) => locate(change, trial, stored));
+    if (positions.every((position) => position === 'replaced' || position === 'equal')) this.trial = trial;
+  }
+
+  #review(trial: Trial, stored: Layered, nowMs: number): void {
+    const view = this.#views.get(trial.id);
+    if (view?.isPromoted === true) return this.#promote(trial, nowMs);
+    const newer = trial.changes.filter((change) => locate(change, trial, stored) === 'newer');
+    const isHotfixed = newer.some(({ key }) => !trial.landed.has(key));
+    if (view?.isAborted === true || isHotfixed) return this.drop();
+    const isNamed = this.current === trial.id && this.#selected?.id === trial.id;
+    // A key that took the candidate's value and then another one suggests that the promotion's record is late.
+    if (isNamed && view?.start?.id === trial.id && newer.length === 0) {
+      trial.endedMs = null;
+      return;
+    }
+    if (trial.changes.every(({ key }) => trial.landed.has(key))) return this.#promote(trial, nowMs);
+    trial.endedMs ??= nowMs;
+    const dropMs = trial.endedMs + (trial.landed.size > 0 ? promotionWaitMs : outcomeWaitMs);
+    if (nowMs >= dropMs) this.drop();
+    else this.dueMs = dropMs;
+  }
+
+  #promote(trial: Trial, nowMs: number): void {
+    trial.endedMs = nowMs;
+    this.#promoted.push(trial);
+    this.drop();
+  }
+
+  /** The changes of a promoted candidate that the stored keys have not reached. */
+  #held(trial: Trial, stored: Layered, nowMs: number): readonly Change[] {
+    // After a reset, a new key that is missing may have been promoted and deleted again unseen.
+    const mayHaveMissed = this.#resetMs >= trial.selectedMs - reportLeaseMs && !stored.isBehind;
+    const giveUpMs = Math.max(this.#resetMs, trial.endedMs ?? nowMs) + promotionWaitMs;
+    return trial.changes.filter((change) => {
+      const position = locate(change, trial, stored);
+      if (position === 'newer') trial.landed.add(change.key);
+      if (position === 'equal' || position === 'newer') return false;
+      if (change.replaces !== null || !mayHaveMissed) return true;
+      if (nowMs < giveUpMs) this.dueMs = Math.min(this.dueMs, giveUpMs);
+      else trial.landed.add(change.key);
+      return nowMs < giveUpMs;
+    });
+  }
+
+  #finish(id: string): void {
+    this.#finished.add(id);
+    const [oldest = ''] = this.#finished;
+    if (this.#finished.size > finishedMax) this.#finished.delete(oldest);
+  }
+}
+
+/** `equal`: the stored value is the candidate's. The others compare the stored version with the one that the change replaces. */
+type Position = 'older' | 'replaced' | 'newer' | 'equal';
+
+/** Also records in the trial that the key has landed. */
+function locate({ key, bytes, replaces }: Change, trial: Trial, stored: Layered): Position {
+  const layer = layerOf(stored, key);
+  const entry = layer?.held.get(key);
+  if (entry === undefined) {
+    if (bytes === null) {
+      trial.landed.add(key);
+      return 'equal';
+    }
+    const wasDeleted = compareText(layer?.deleted.get(key) ?? '', trial.startVersion) > 0;
+    return replaces !== null || wasDeleted || trial.landed.has(key) ? 'newer' : 'replaced';
+  }
+  const order = compareText(entry.version, replaces ?? '');
+  if (bytes === null || entry.raw.kind !== 'register' || Buffer.compare(entry.raw.bytes, bytes) !== 0)
+    return order < 0 ? 'older' : order === 0 ? 'replaced' : 'newer';
+  if (order > 0) trial.landed.add(key);
+  return 'equal';
+}
+
+function layerOf({ layers, isPrefix }: Layered, key: string): LayerState | undefined {
+  return layers.find(([target]) => (isPrefix ? key.startsWith(target) : key === target))?.[1];
+}

@@ -1,0 +1,91 @@
+import type { Runtime } from '@skerry/client';
+import type { RolloutOptions } from './instance-types.ts';
+import { messageOf } from './source.ts';
+
+interface HealthOwner {
+  readonly runtime: Runtime;
+  /** No check starts while this is true. */
+  readonly isBusy: () => boolean;
+  readonly onResult: () => void;
+}
+
+/** Runs the health check at its interval, and counts misses. */
+export class Health {
+  readonly #owner: HealthOwner;
+  readonly #check: RolloutOptions['health'];
+  readonly #intervalMs: number;
+  readonly #timeoutMs: number;
+  readonly #missesMax: number;
+  #misses = 0;
+  /** Cancels the running check, or the timer of the next one. */
+  #cancel: () => void = () => {};
+  /** When the last check that passed began. Null if none has passed since the restart. */
+  passedMs: number | null = null;
+  /** Why the checks fail. It does not change until one passes, because each change would be a write. */
+  reason: string | null = null;
+
+  constructor(options: RolloutOptions, owner: HealthOwner) {
+    const { health, healthIntervalMs = 1_000, healthMisses = 3 } = options;
+    const { healthTimeoutMs = Math.max(healthIntervalMs, 1_000) } = options;
+    for (const [name, value] of Object.entries({ healthIntervalMs, healthTimeoutMs, healthMisses })) {
+      if (!Number.isInteger(value) || value < 1 || value >= 2 ** 31)
+        throw new TypeError(`${name} must be a positive integer below 2^31, but is ${value}`);
+    }
+    if (health !== undefined && typeof health !== 'function') throw new TypeError('health must be a function');
+    this.#owner = owner;
+    this.#check = health;
+    this.#intervalMs = healthIntervalMs;
+    this.#timeoutMs = healthTimeoutMs;
+    this.#missesMax = healthMisses;
+  }
+
+  /** Forgets all results, which were about another version, and checks immediately. */
+  restart(): void {
+    this.stop();
+    this.#misses = 0;
+    this.reason = null;
+    this.passedMs = this.#check === undefined ? this.#owner.runtime.nowMs() : null;
+    this.#schedule(0);
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  #schedule(delayMs: number): void {
+    this.#cancel = this.#owner.runtime.setTimer(Math.max(0, delayMs), () => this.#run());
+  }
+
+  #run(): void {
+    const { runtime, isBusy, onResult } = this.#owner;
+    if (isBusy()) return this.#schedule(this.#intervalMs);
+    const startMs = runtime.nowMs();
+    const over = new AbortController();
+    const end = (miss: string | null): void => {
+      if (over.signal.aborted) return;
+      this.#cancel();
+      this.#misses = miss === null ? 0 : this.#misses + 1;
+      this.reason = this.#misses < this.#missesMax ? null : (this.reason ?? miss);
+      if (miss === null) this.passedMs = startMs;
+      this.#schedule(startMs + this.#intervalMs - runtime.nowMs());
+      onResult();
+    };
+    const cancelTimeout = runtime.setTimer(this.#timeoutMs, () =>
+      end(`health check took longer than ${this.#timeoutMs} ms`),
+    );
+    this.#cancel = () => {
+      cancelTimeout();
+      over.abort();
+    };
+    void this.#miss(over.signal).then(end);
+  }
+
+  /** Null if the check passes. */
+  async #miss(signal: AbortSignal): Promise<string | null> {
+    try {
+      return (await this.#check?.(signal)) === false ? 'health check returned false' : null;
+    } catch (error) {
+      return messageOf(error);
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import { randomFloat } from '@skerry/base';
+import type { InstanceFailure } from '@skerry/protocol';
+import type { InstanceClient } from './instance-types.ts';
+import { farewellMs, Registration, type Registrant } from './registration.ts';
+import { backoffMs, passed, waitAtMost } from './timing.ts';
+
+/** Keeps an instance registered, and stores its failures, which outlast registrations and clients. */
+export class Reporter {
+  readonly #owner: Registrant;
+  #registration: Registration | null = null;
+  /** The failures that are not stored yet, by key. */
+  readonly #failures = new Map<string, InstanceFailure>();
+  /** Starts to store them, while there is a client. */
+  #flush: () => void = () => {};
+
+  constructor(owner: Registrant) {
+    this.#owner = owner;
+  }
+
+  /** Registers, again after each loss, until `signal` aborts. It never rejects. */
+  async run(client: InstanceClient, signal: AbortSignal): Promise<void> {
+    const { runtime } = this.#owner;
+    const over = new AbortController();
+    let stored = Promise.resolve();
+    this.#flush = () => {
+      stored = stored.then(() => this.#storeFailures(client, over.signal));
+    };
+    this.#flush();
+    for (let retries = 0; !signal.aborted; retries++) {
+      this.#registration = new Registration(client, this.#owner);
+      if (await this.#registration.run(signal)) retries = 0;
+      // A whole fleet loses its leases together.
+      await passed(runtime, backoffMs(retries) * (1 + randomFloat(runtime.random)), signal);
+    }
+    this.#flush = () => {};
+    await waitAtMost(runtime, farewellMs, stored);
+    over.abort();
+  }
+
+  verify(): void {
+    this.#registration?.verify();
+  }
+
+  sync(): void {
+    this.#registration?.sync();
+  }
+
+  storeFailure(id: string, failure: Pick<InstanceFailure, 'reason' | 'afterMs'>): void {
+    if (this.#registration === null) return;
+    const { name, keys } = this.#owner;
+    const { process, region } = this.#registration;
+    this.#failures.set(keys.failure(id, name), { name, process, region, ...failure });
+    this.#flush();
+  }
+
+  async #storeFailures(client: InstanceClient, signal: AbortSignal): Promise<void> {
+    for (const [key, failure] of this.#failures) {
+      for (let retries = 0; this.#failures.has(key) && !signal.aborted; retries++) {
+        try {
+          // Any node can take a quorum-less write, in any region.
+          const { valid } = await client.set(key, JSON.stringify(failure), { consistent: false, signal });
+          if (valid) this.#failures.delete(key);
+        } catch (error) {
+          if (!signal.aborted) this.#owner.onError(error);
+        }
+        if (this.#failures.has(key)) await passed(this.#owner.runtime, backoffMs(retries), signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,42 @@
+import { randomInt } from 'node:crypto';
+import type { Runtime } from '@skerry/client';
+
+/** For a binding that has no client yet. */
+export const systemRuntime: Runtime = {
+  nowMs: () => performance.now(),
+  setTimer: (delayMs, run) => {
+    const timer = setTimeout(run, delayMs);
+    return () => clearTimeout(timer);
+  },
+  random: { uint32: () => randomInt(2 ** 32) },
+};
+
+const retryMsMin = 500;
+const retryMsMax = 10_000;
+
+/** The pause before a retry, after this many earlier retries. */
+export function backoffMs(retries: number): number {
+  return Math.min(retryMsMax, retryMsMin * 2 ** Math.min(retries, 10));
+}
+
+/** Resolves after that time, or when `signal` is aborted. */
+export function passed(runtime: Runtime, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const cancel = runtime.setTimer(ms, end);
+    signal.addEventListener('abort', end);
+    if (signal.aborted) end();
+  });
+}
+
+/** Waits until `task` settles, but no longer than `ms`. */
+export async function waitAtMost(runtime: Runtime, ms: number, task: Promise<unknown>): Promise<void> {
+  const settled = new AbortController();
+  const end = (): void => settled.abort();
+  task.then(end, end);
+  await passed(runtime, ms, settled.signal);
+}

@@ -1,0 +1,36 @@
+import { createHash } from 'node:crypto';
+import type { Overrides } from './candidates.ts';
+import type { Raw } from './entries.ts';
+import type { Layered } from './layers.ts';
+
+/** Everything that an instance runs at one time. */
+export interface Version {
+  /** By name: the key without its prefix. */
+  readonly entries: ReadonlyMap<string, Raw>;
+  /** Equal for equal entries, so a promotion does not change it. */
+  readonly digest: string;
+  /** The rollout, if some entries are not the stored ones. */
+  readonly rollout: string | null;
+}
+
+export function versionOf(entries: ReadonlyMap<string, Raw>, rollout: string | null = null): Version {
+  const hash = createHash('sha256');
+  for (const [name, raw] of [...entries].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+    if (raw.kind === 'register') hash.update(JSON.stringify([name, raw.bytes.length])).update(raw.bytes);
+    else hash.update(JSON.stringify([name, raw]));
+  }
+  return { entries, digest: hash.digest('hex').slice(0, 16), rollout };
+}
+
+/** Changes each layer before they are overlaid, so a candidate's default stays below a stored override, as after the promotion. */
+export function overridden({ layers, isPrefix }: Layered, { rollout, values }: Overrides): Version {
+  const entries = new Map<string, Raw>();
+  for (const [target, layer] of layers) {
+    for (const [key, raw] of layer.entries) if (!values.has(key)) entries.set(key.slice(target.length), raw);
+    for (const [key, bytes] of values) {
+      if (bytes !== null && (isPrefix ? key.startsWith(target) : key === target))
+        entries.set(key.slice(target.length), { kind: 'register', bytes });
+    }
+  }
+  return versionOf(entries, rollout);
+}
