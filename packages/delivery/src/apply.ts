@@ -10,6 +10,7 @@ import {
 import { DeliveryError } from './errors.ts';
 import type { Plan } from './plan-types.ts';
 import { applyRecordKey } from './record.ts';
+import { requireNoRollout } from './rollout/guard.ts';
 import { readRecord } from './snapshot.ts';
 import { callOptionsOf, explainForbidden, limitsOf, type Store } from './store.ts';
 
@@ -58,6 +59,7 @@ export function prepare(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOpt
 export async function apply(db: Store, plan: Plan, options: ApplyOptions = {}): Promise<ApplyResult> {
   const { message, skipSchema, onProgress } = options;
   const parts = prepare(db, plan, options);
+  const noRollout = await requireNoRollout(db, plan.prefix, options);
   if (parts.length === 0) return confirmUnchanged(db, callOptionsOf(options));
   const call = {
     ...callOptionsOf(options),
@@ -68,8 +70,9 @@ export async function apply(db: Store, plan: Plan, options: ApplyOptions = {}): 
   let result: ApplyResult = { valid: true, timeout: false, outcome: 'applied', written: 0, total };
   let { recordVersion } = plan;
   for (const part of parts) {
+    const txn = transactionOf({ ...part, recordVersion });
     const response = await db
-      .txn(transactionOf({ ...part, recordVersion }), call)
+      .txn({ ...txn, if: [noRollout, ...(txn.if ?? [])] }, call)
       .catch((error: unknown) => explainForbidden(error, 'write', plan.prefix));
     const { timeout, succeeded, ticket, replicatedTo } = response;
     const outcome = response.outcome === 'applied' && !succeeded ? 'refused' : response.outcome;
@@ -102,6 +105,7 @@ async function confirmUnchanged(db: Store, call: CallOptions): Promise<ApplyResu
 /** Drops the apply record of a prefix, and leaves its keys. Resolves to null if there is no record. */
 export async function forget(db: Store, prefix: string, options: CallOptions = {}): Promise<Response | null> {
   const call = callOptionsOf(options);
+  await requireNoRollout(db, prefix, call);
   if ((await readRecord(db, prefix, call)).value === null) return null;
   return db.delete(applyRecordKey(prefix), call).catch((error: unknown) => explainForbidden(error, 'write', prefix));
 }

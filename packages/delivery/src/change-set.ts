@@ -115,7 +115,7 @@ export function splitChangeSet(whole: ChangeSet, previous: ApplyRecord | null, l
   };
   for (const { key } of changes) copyHash(key, previous);
   const recordBytes = Math.max(encodeRecord(record).length, encodeRecord({ ...record, hashes }).length);
-  const reservedBytes = 1_024 + messageBytesMax + requestBytes(applyRecordKey(prefix), recordBytes);
+  const reservedBytes = 1_024 + messageBytesMax + requestBytes(applyRecordKey(prefix), recordBytes) + 3 * prefix.length;
   return batchesOf(changes, limits, reservedBytes).map((batch) => {
     for (const { key } of batch) copyHash(key, record);
     const part = { ...whole, changes: batch, record: { ...record, hashes: new Map(hashes) } };
@@ -142,9 +142,9 @@ function batchesOf(changes: readonly KeyChange[], limits: Limits, reservedBytes:
   return batches;
 }
 
-/** Each key takes a condition and a write, and so does the record. */
+/** Each key takes a condition and a write, and so does the record. One more condition excludes a rollout. */
 export function keysPerTransaction({ txnOperationsMax }: Limits): number {
-  return Math.min(transactionKeysMax, Math.floor(txnOperationsMax / 2) - 1);
+  return Math.min(transactionKeysMax, Math.floor((txnOperationsMax - 3) / 2));
 }
 
 /** The client reserves 64 bytes and three per character of the key, for the condition and again for the write. */

@@ -5,6 +5,7 @@
  * - `INVALID`: a file is unreadable, violates a schema or cannot be stored.
  * - `TOO_MANY_FILES`: the apply record would exceed the size limit of a value.
  * - `DRIFT`, `MASS_DELETE`, `NOT_ATOMIC`: the apply needs the option `drift`, `allowMassDelete` or `atomic: false`.
+ * - `ROLLOUT`: a rollout is open, or its state does not allow the command.
  */
 export type DeliveryErrorCode =
   | 'BAD_PREFIX'
@@ -15,7 +16,8 @@ export type DeliveryErrorCode =
   | 'TOO_MANY_FILES'
   | 'DRIFT'
   | 'MASS_DELETE'
-  | 'NOT_ATOMIC';
+  | 'NOT_ATOMIC'
+  | 'ROLLOUT';
 
 /** A refusal by this package, before anything was written. Errors of the cluster are a `SkerryError`. */
 export class DeliveryError extends Error {

@@ -7,5 +7,6 @@ export { plan, type PlanOptions } from './plan.ts';
 export type * from './plan-types.ts';
 export { readDirectory, type DirectoryOptions } from './read-directory.ts';
 export type { ApplyRecord, Attribution } from './record.ts';
+export * from './rollout/index.ts';
 export type { Store } from './store.ts';
 export { isManifestPath, manifestName, walkFolder, type FoundFile, type Skipped, type WalkOptions } from './walk.ts';

@@ -1,0 +1,200 @@
+import { utf8Decode, utf8Encode } from '@skerry/base';
+import {
+  readRolloutAbort,
+  readRolloutStart,
+  readSelection,
+  rolloutKeys,
+  type CandidateChange,
+  type RolloutAbort,
+  type RolloutKeys,
+  type RolloutStart,
+  type RolloutSelection,
+} from '@skerry/protocol';
+import type { Attribution } from '../record.ts';
+import type { RolloutSettings } from './settings.ts';
+
+/* The records that only controllers read, and the fields that they add to the shared ones. A malformed record reads as null. */
+
+export interface ControllerKeys extends RolloutKeys {
+  /** A {@link SummaryRecord}. It is written with the start, and outlasts it. */
+  summary(id: string): string;
+  /** A {@link StageRecord}. */
+  stage(id: string, number: number): string;
+  /** Exists once the last stage of a held rollout has passed, including its gate. */
+  held(id: string): string;
+  /** The apply record that the promotion writes. */
+  applyRecord(id: string): string;
+  /** A list of {@link UndoEntry}. */
+  undo(id: string): string;
+  /** The bytes that the change with this index replaces. */
+  replaced(id: string, index: number): string;
+  /** Exists once the promotion was undone. */
+  undone(id: string): string;
+  /** Rewritten to find the regions that confirm a new write. */
+  readonly probe: string;
+}
+
+export function controllerKeys(prefix: string): ControllerKeys {
+  const keys = rolloutKeys(prefix);
+  return {
+    ...keys,
+    summary: (id) => keys.controller(`summary/${id}`),
+    stage: (id, number) => keys.controller(`stage/${id}/${number}`),
+    held: (id) => keys.controller(`held/${id}`),
+    applyRecord: (id) => keys.controller(`record/${id}`),
+    undo: (id) => keys.controller(`undo/${id}`),
+    replaced: (id, index) => keys.controller(`replaced/${id}/${index}`),
+    undone: (id) => keys.controller(`undone/${id}`),
+    probe: keys.controller('probe'),
+  };
+}
+
+export interface Change extends CandidateChange {
+  readonly flags?: string;
+  readonly secret?: true;
+}
+
+export interface StartRecord extends RolloutStart, RolloutSettings {
+  readonly changes: readonly Change[];
+  /** The region that stored the start. Its keys cannot be older than the versions that the candidate replaces. */
+  readonly region: string | null;
+  /** The version of the apply record that the promotion replaces. */
+  readonly recordVersion: string | null;
+  readonly message: string | null;
+}
+
+export interface SummaryRecord extends Attribution {
+  readonly stages: readonly string[];
+  readonly keyCount: number;
+}
+
+export interface StageRecord {
+  /** From 1. */
+  readonly number: number;
+  /** The instances of this stage and all earlier ones, so that the record suffices in a region that lacks those. */
+  readonly processes: readonly string[];
+  /** The number of instances among which the stage chose. */
+  readonly total: number;
+  /** The regions that have affected instances, but did not confirm a write. */
+  readonly leftOut: readonly string[];
+}
+
+/** It names the instance, because the report is gone when the instance has disappeared. */
+export interface SelectionRecord extends RolloutSelection {
+  readonly name?: string;
+  readonly region?: string;
+}
+
+/** The instance that made a rollout fail. */
+export interface FailedInstance {
+  readonly name: string;
+  readonly process: string;
+  readonly region: string | null;
+  readonly reason: string;
+  /** How long after applying the candidate it failed, or null if it did not report that. */
+  readonly afterMs: number | null;
+}
+
+export interface AbortRecord extends RolloutAbort {
+  /** The stage that was running; 0 before the first. */
+  readonly stage?: number;
+  readonly instance?: FailedInstance;
+}
+
+export interface UndoEntry {
+  readonly key: string;
+  /** The hash of the promoted value, or null if the promotion deleted the key. */
+  readonly hash: string | null;
+  readonly existed: boolean;
+  readonly flags?: string;
+}
+
+type Test = (value: unknown) => boolean;
+
+const text: Test = (value) => typeof value === 'string';
+const number: Test = (value) => typeof value === 'number' && value >= 0;
+const flag: Test = (value) => typeof value === 'boolean';
+const textOrNull: Test = (value) => value === null || text(value);
+const amount: Test = (value) => fields({ count: number })(value) || fields({ percent: number })(value);
+
+function optional(test: Test): Test {
+  return (value) => value === undefined || test(value);
+}
+
+function listOf(test: Test): Test {
+  return (value) => Array.isArray(value) && value.every(test);
+}
+
+function fields(shape: Readonly<Record<string, Test>>): Test {
+  const tests = Object.entries(shape);
+  return (value) =>
+    typeof value === 'object' && value !== null && tests.every(([name, test]) => test(Reflect.get(value, name)));
+}
+
+function parseJson(value: Uint8Array | null): unknown {
+  try {
+    return value === null ? null : JSON.parse(utf8Decode(value) ?? '');
+  } catch {
+    return null;
+  }
+}
+
+function readerOf<T>(
+  test: Test,
+  parse: (value: Uint8Array | null) => unknown = parseJson,
+): (value: Uint8Array | null) => T | null {
+  return (value) => {
+    const json = parse(value);
+    return test(json) ? (json as T) : null;
+  };
+}
+
+export const readStart: (value: Uint8Array | null) => StartRecord | null = readerOf(
+  fields({
+    stages: listOf((stage) => amount(stage) || fields({ region: text })(stage)),
+    deadlineMs: number,
+    tolerate: amount,
+    hasGate: flag,
+    hold: flag,
+    region: textOrNull,
+    recordVersion: textOrNull,
+    message: textOrNull,
+  }),
+  readRolloutStart,
+);
+export const readSummary: (value: Uint8Array | null) => SummaryRecord | null = readerOf(
+  fields({ author: textOrNull, message: textOrNull, timeMs: number, stages: listOf(text), keyCount: number }),
+);
+export const readStage: (value: Uint8Array | null) => StageRecord | null = readerOf(
+  fields({ number, processes: listOf(text), total: number, leftOut: listOf(text) }),
+);
+export const readSelectionRecord: (value: Uint8Array | null) => SelectionRecord | null = readerOf(
+  fields({ name: optional(text), region: optional(text) }),
+  readSelection,
+);
+const failedInstance = fields({
+  name: text,
+  process: text,
+  region: textOrNull,
+  reason: text,
+  afterMs: (value) => value === null || number(value),
+});
+export const readAbort: (value: Uint8Array | null) => AbortRecord | null = readerOf(
+  fields({ stage: optional(number), instance: optional(failedInstance) }),
+  readRolloutAbort,
+);
+export const readUndo: (value: Uint8Array | null) => readonly UndoEntry[] | null = readerOf(
+  listOf(fields({ key: text, hash: textOrNull, existed: flag, flags: optional(text) })),
+);
+
+export function encodeValue(bytes: Uint8Array | null): Pick<CandidateChange, 'value' | 'encoding'> {
+  if (bytes === null) return { value: null };
+  const value = utf8Decode(bytes);
+  if (value !== null) return { value };
+  return { value: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')), encoding: 'base64' };
+}
+
+export function decodeValue({ value, encoding }: CandidateChange): Uint8Array | null {
+  if (value === null) return null;
+  return encoding === 'base64' ? Uint8Array.from(atob(value), (unit) => unit.charCodeAt(0)) : utf8Encode(value);
+}

@@ -1,0 +1,10 @@
+export { abortRollout, promoteRollout, undoRollout, type CommandOptions, type UndoResult } from './commands.ts';
+export { runRollout, type Gate, type RolloutProgress, type RunOptions } from './controller.ts';
+export type { Tally } from './evidence.ts';
+export type { FailedInstance } from './formats.ts';
+export type { RolloutOutcome } from './outcome.ts';
+export { followRolloutStatus, rolloutPrefixes, rolloutStatus, type StatusOptions } from './read-status.ts';
+export * from './settings.ts';
+export { startRollout, type StartOptions } from './start.ts';
+export type * from './status.ts';
+export type { RolloutClient, RolloutOptions } from './store.ts';

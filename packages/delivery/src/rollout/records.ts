@@ -1,0 +1,158 @@
+import {
+  parseRecordKey,
+  readCurrentRollout,
+  readInstanceFailure,
+  readInstanceReport,
+  readRolloutPromotion,
+  type InstanceFailure,
+  type InstanceReport,
+  type RolloutPromotion,
+} from '@skerry/protocol';
+import {
+  controllerKeys,
+  readAbort,
+  readSelectionRecord,
+  readStage,
+  readStart,
+  readSummary,
+  type AbortRecord,
+  type ControllerKeys,
+  type SelectionRecord,
+  type StageRecord,
+  type StartRecord,
+  type SummaryRecord,
+} from './formats.ts';
+
+export interface Stored {
+  /** Null if the key holds another type than a register. */
+  readonly value: Uint8Array | null;
+  readonly version: string;
+}
+
+/** The records of one prefix, as one region has them. Each value is parsed once, however often a decision reads it. */
+export class RolloutRecords {
+  readonly prefix: string;
+  readonly keys: ControllerKeys;
+  readonly stored: Map<string, Stored> = new Map();
+  /** By process ID, as are the selections. */
+  readonly reports: Map<string, InstanceReport> = new Map();
+  readonly selections: Map<string, SelectionRecord> = new Map();
+  /** By key. */
+  readonly #failures = new Map<string, InstanceFailure>();
+  readonly #stages = new Map<string, StageRecord>();
+  readonly #starts = new Map<string, StartRecord>();
+
+  constructor(prefix: string) {
+    this.prefix = prefix;
+    this.keys = controllerKeys(prefix);
+  }
+
+  /** A null `stored` deletes the record. */
+  take(key: string, stored: Stored | null): void {
+    put(this.stored, key, stored);
+    const value = stored?.value ?? null;
+    const [kind, id = '', event] = this.#segments(key);
+    if (kind === 'instance') {
+      const report = readInstanceReport(value);
+      put(this.reports, id, report?.process === id ? report : null);
+    } else if (kind === 'selection') put(this.selections, id, readSelectionRecord(value));
+    else if (kind === 'failure') put(this.#failures, key, readInstanceFailure(value));
+    else if (kind === 'stage') put(this.#stages, key, readStage(value));
+    else if (kind === 'events' && event === 'start') {
+      const start = readStart(value);
+      put(this.#starts, id, start?.id === id ? start : null);
+    }
+  }
+
+  /** The ID of the rollout that a record belongs to; null for a record of the prefix or of an instance. */
+  rolloutOf(key: string): string | null {
+    const [kind, id] = this.#segments(key);
+    return kind === 'instance' || kind === 'selection' ? null : (id ?? null);
+  }
+
+  value(key: string): Uint8Array | null {
+    return this.stored.get(key)?.value ?? null;
+  }
+
+  version(key: string): string | null {
+    return this.stored.get(key)?.version ?? null;
+  }
+
+  get currentId(): string | null {
+    return readCurrentRollout(this.value(this.keys.current))?.id ?? null;
+  }
+
+  /** The rollout that is open, if there is one. */
+  get open(): StartRecord | null {
+    const id = this.currentId;
+    return id === null || this.hasEnded(id) ? null : this.start(id);
+  }
+
+  get startedIds(): string[] {
+    return [...this.#starts.keys()];
+  }
+
+  /** The rollouts that have a summary, the newest first. */
+  get summaryIds(): string[] {
+    const under = this.keys.summary('');
+    const summaries = [...this.stored].filter(([key]) => key.startsWith(under));
+    return summaries.sort(([, a], [, b]) => (a.version < b.version ? 1 : -1)).map(([key]) => key.slice(under.length));
+  }
+
+  /** The rollout that was promoted last. */
+  get lastPromotedId(): string | null {
+    const versionOf = (id: string): string => this.version(this.keys.promotion(id)) ?? '';
+    const promoted = this.summaryIds.filter((id) => versionOf(id) !== '');
+    return promoted.sort((a, b) => (versionOf(a) < versionOf(b) ? 1 : -1))[0] ?? null;
+  }
+
+  hasEnded(id: string): boolean {
+    return this.stored.has(this.keys.abort(id)) || this.stored.has(this.keys.promotion(id));
+  }
+
+  start(id: string): StartRecord | null {
+    return this.#starts.get(id) ?? null;
+  }
+
+  summary(id: string): SummaryRecord | null {
+    return readSummary(this.value(this.keys.summary(id)));
+  }
+
+  abort(id: string): AbortRecord | null {
+    return readAbort(this.value(this.keys.abort(id)));
+  }
+
+  promotion(id: string): RolloutPromotion | null {
+    return readRolloutPromotion(this.value(this.keys.promotion(id)));
+  }
+
+  stage(id: string, number: number): StageRecord | null {
+    return this.#stages.get(this.keys.stage(id, number)) ?? null;
+  }
+
+  /** The latest stage that has begun. */
+  lastStage({ id, stages }: StartRecord): StageRecord | null {
+    return stages.map((_, index) => this.stage(id, index + 1)).findLast((stage) => stage !== null) ?? null;
+  }
+
+  failures(id: string): InstanceFailure[] {
+    const under = this.keys.failure(id, '');
+    return [...this.#failures].filter(([key]) => key.startsWith(under)).map(([, failure]) => failure);
+  }
+
+  /** Controllers in two regions can write the same stage differently. One record wins, but the selections of both stand. */
+  selected(start: StartRecord): Set<string> {
+    const processes = new Set(this.lastStage(start)?.processes);
+    for (const [process, { id }] of this.selections) if (id === start.id) processes.add(process);
+    return processes;
+  }
+
+  #segments(key: string): string[] {
+    return (parseRecordKey(key)?.name ?? '').replace(/^controller\//, '').split('/');
+  }
+}
+
+function put<T>(map: Map<string, T>, key: string, value: T | null): void {
+  if (value === null) map.delete(key);
+  else map.set(key, value);
+}

@@ -1,0 +1,128 @@
+import { randomHex, utf8Length } from '@skerry/base';
+import type { TxnAction } from '@skerry/client';
+import { candidateLimits, messageBytesMax } from '@skerry/protocol';
+import { changeSetOf, type Decisions } from '../change-set.ts';
+import type { KeyChange, Plan, StoredValue } from '../plan-types.ts';
+import { applyRecordKey, encodeRecord, hashOf } from '../record.ts';
+import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from './formats.ts';
+import { requireNoRollout } from './guard.ts';
+import { chooseStage, unreachableProblem } from './selection.ts';
+import { settingsProblem, stageText, type RolloutSettings } from './settings.ts';
+import { RolloutRefusal, RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+
+export interface StartOptions extends RolloutOptions, Decisions {
+  readonly settings: RolloutSettings;
+  /** Explains the change in the rollout's status, and after the promotion in the history. */
+  readonly message?: string | undefined;
+}
+
+/** What a promotion writes. */
+interface Candidate {
+  readonly changes: readonly (KeyChange & { readonly stored: StoredValue | null; readonly secret: boolean })[];
+  /** The new apply record, and the version of the one that it replaces. */
+  readonly record: Uint8Array;
+  readonly recordVersion: string | null;
+  readonly message: string | null;
+}
+
+/** The start keeps the replaced values for an undo, and both must fit into one transaction. */
+const replacedBytesMax = 2 * 1_024 * 1_024;
+
+/** Stores the candidate, and returns the ID of its rollout. No instance sees it until `runRollout` selects one. */
+export async function startRollout(db: RolloutClient, plan: Plan, options: StartOptions): Promise<string> {
+  const { prefix } = plan;
+  const { settings } = options;
+  const store = new RolloutStore(db, prefix, options);
+  const candidate = candidateOf(store, plan, options);
+  const { changes, recordVersion } = candidate;
+  const unchanged = await requireNoRollout(db, prefix, options);
+  const start = startOf(candidate, { ...settings, id: randomHex(db.runtime.random, 8), region: plan.region });
+  const problem = settingsProblem(settings) ?? sizeProblem(candidate, start) ?? (await stagesProblem(store, start));
+  if (problem !== null) throw new RolloutRefusal(problem);
+  const record = applyRecordKey(prefix);
+  // The node checks the nesting of prefixes in both branches, so this finds a refusal before any instance has run the candidate.
+  if (recordVersion === null) await store.write({ else: [{ set: record, value: candidate.record }] });
+  const conditions = [unchanged, { key: record, version: recordVersion }];
+  for (const { key, version } of changes) conditions.push({ key, version });
+  if (!(await store.write({ if: conditions, then: writesOf(store, candidate, start) })))
+    throw new RolloutRefusal(
+      `${prefix} changed after it was planned, or another rollout started; run the command again`,
+    );
+  return start.id;
+}
+
+function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Candidate {
+  const { message = null } = options;
+  const changeSet = changeSetOf(plan, options, { ...store.attribution(), message });
+  if (changeSet === null || changeSet.changes.length === 0)
+    throw new RolloutRefusal('the plan changes no key, so there is nothing to roll out');
+  const entries = new Map(plan.entries.map((entry) => [entry.key, entry]));
+  const changes = changeSet.changes.map((change) => {
+    const { stored = null, secret = true } = entries.get(change.key) ?? {};
+    return { ...change, stored, secret };
+  });
+  return { changes, record: encodeRecord(changeSet.record), recordVersion: changeSet.recordVersion, message };
+}
+
+function startOf(
+  { changes, recordVersion, message }: Candidate,
+  rest: RolloutSettings & Pick<StartRecord, 'id' | 'region'>,
+): StartRecord {
+  const encoded = changes.map(({ key, value, version, flags, secret }) => ({
+    key,
+    ...encodeValue(value),
+    replaces: version,
+    ...(flags !== undefined && { flags }),
+    ...(secret && { secret }),
+  }));
+  return { ...rest, changes: encoded, recordVersion, message };
+}
+
+function sizeProblem({ changes, message }: Candidate, start: StartRecord): string | null {
+  if (utf8Length(message ?? '') > messageBytesMax) return `the message is longer than ${messageBytesMax} bytes`;
+  const { keysMax, bytesMax } = candidateLimits;
+  const remedy = 'split the change, or apply it without stages';
+  if (changes.length > keysMax) return `a rollout changes at most ${keysMax} keys, not ${changes.length}; ${remedy}`;
+  const bytes = utf8Length(JSON.stringify(start));
+  if (bytes > bytesMax) return `the candidate takes ${bytes} bytes, and the limit is ${bytesMax}; ${remedy}`;
+  const other = changes.find(({ stored }) => stored?.value === null);
+  if (other !== undefined) return `${other.key} is not a register, so a rollout cannot replace it; delete it first`;
+  const replaced = changes.reduce((sum, { stored }) => sum + (stored?.value?.length ?? 0), 0);
+  if (replaced <= replacedBytesMax) return null;
+  return `the candidate replaces ${replaced} bytes, and a rollout keeps at most ${replacedBytesMax} for an undo; ${remedy}`;
+}
+
+async function stagesProblem(store: RolloutStore, start: StartRecord): Promise<string | null> {
+  const reachable = await store.probe();
+  for (const [index, stage] of start.stages.entries())
+    if ('region' in stage && !reachable.has(stage.region)) return unreachableProblem(index + 1, stage.region);
+  const first = chooseStage(await store.read(), { start, number: 1, reachable });
+  return typeof first === 'string' ? first : null;
+}
+
+function writesOf(store: RolloutStore, { changes, record, message }: Candidate, start: StartRecord): TxnAction[] {
+  const { keys } = store;
+  const { id, stages } = start;
+  const summary: SummaryRecord = {
+    ...store.attribution(),
+    message,
+    stages: stages.map(stageText),
+    keyCount: changes.length,
+  };
+  const undo = changes.map(({ key, value, stored }): UndoEntry => ({
+    key,
+    hash: value && hashOf(value),
+    existed: stored !== null,
+    ...(stored?.flags !== undefined && { flags: stored.flags }),
+  }));
+  return [
+    { set: keys.start(id), value: JSON.stringify(start) },
+    { set: keys.summary(id), value: JSON.stringify(summary) },
+    { set: keys.applyRecord(id), value: record },
+    { set: keys.undo(id), value: JSON.stringify(undo) },
+    ...changes.flatMap(({ stored }, index) =>
+      stored?.value ? [{ set: keys.replaced(id, index), value: stored.value }] : [],
+    ),
+    { set: keys.current, value: JSON.stringify({ id }) },
+  ];
+}

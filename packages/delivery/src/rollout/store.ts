@@ -1,0 +1,180 @@
+import { randomHex } from '@skerry/base';
+import {
+  SkerryError,
+  type CallOptions,
+  type Client,
+  type RegionCount,
+  type Txn,
+  type TxnCompare,
+  type TxnOptions,
+} from '@skerry/client';
+import { prefixProblem, recordKey, type RegionStatus } from '@skerry/protocol';
+import { DeliveryError } from '../errors.ts';
+import type { StoredKeys } from './evidence.ts';
+import { controllerKeys, type ControllerKeys } from './formats.ts';
+import { RolloutRecords, type Stored } from './records.ts';
+
+export type RolloutClient = Pick<
+  Client,
+  'get' | 'set' | 'list' | 'entries' | 'txn' | 'watch' | 'regions' | 'replicated' | 'runtime'
+>;
+
+/** The deadline applies to each call, not to the whole rollout. */
+export type RolloutCallOptions = Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'>;
+
+export interface RolloutOptions extends RolloutCallOptions {
+  /** Who acts, for the records. */
+  readonly author?: string | null;
+  /** The time for the records, in milliseconds since the Unix epoch. No decision depends on it. The default is `Date.now`. */
+  readonly wallClock?: () => number;
+  /** How long a region may take to confirm a write before it counts as unreachable. The default is 5000. */
+  readonly confirmMs?: number;
+  /** Promotes or restores values although they may violate a schema. This needs the right to operate. */
+  readonly skipSchema?: boolean | undefined;
+}
+
+/** The state of the prefix does not allow the command, which has changed nothing. */
+export class RolloutRefusal extends DeliveryError {
+  constructor(message: string) {
+    super('ROLLOUT', message);
+  }
+}
+
+/** The calls on the records of one prefix. A call that misses its deadline rejects with `TIMEOUT`. */
+export class RolloutStore {
+  readonly db: RolloutClient;
+  readonly prefix: string;
+  readonly keys: ControllerKeys;
+  readonly options: RolloutOptions;
+  readonly confirmMs: number;
+  readonly #call: CallOptions;
+
+  constructor(db: RolloutClient, prefix: string, options: RolloutOptions) {
+    const problem = prefixProblem(prefix);
+    if (problem !== null) throw new DeliveryError('BAD_PREFIX', `the prefix ${problem}`);
+    const { blocking = true, timeoutMs, signal, confirmMs = 5_000 } = options;
+    this.db = db;
+    this.prefix = prefix;
+    this.keys = controllerKeys(prefix);
+    this.options = options;
+    this.confirmMs = confirmMs;
+    // A client's default of waiting for other regions would keep an abort from working in a region that is cut off.
+    this.#call = { blocking, regions: 1, ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
+  }
+
+  attribution(): { readonly author: string | null; readonly timeMs: number } {
+    return { author: this.options.author ?? null, timeMs: (this.options.wallClock ?? Date.now)() };
+  }
+
+  async get(key: string): Promise<Stored | null> {
+    const { value, version, timeout } = await this.db.get(key, { ...this.#call, as: 'bytes' });
+    if (timeout) throw this.#timeout();
+    return version === null ? null : { value, version };
+  }
+
+  async read(): Promise<RolloutRecords> {
+    const records = new RolloutRecords(this.prefix);
+    // A listing omits forbidden keys, whereas a get reports the missing right.
+    await this.get(this.keys.current);
+    for (const kind of ['rollout', 'report'] as const) {
+      const entries = this.db.entries(recordKey(kind, this.prefix), { ...this.#call, as: 'bytes', limit: 1_000 });
+      for await (const { key, value, version } of entries) records.take(key, { value, version });
+    }
+    return records;
+  }
+
+  /** Reads ordinary keys. A listing also shows a key that holds another type than a register, which a get rejects. */
+  async readKeys(keys: readonly string[]): Promise<StoredKeys> {
+    const pages = await Promise.all(keys.map((key) => this.db.list(key, { ...this.#call, as: 'bytes', limit: 1 })));
+    if (pages.some(({ timeout }) => timeout)) throw this.#timeout();
+    const found = pages.flatMap(({ entries }, index) => entries.filter(({ key }) => key === keys[index]));
+    return { region: pages[0]?.region ?? null, values: new Map(found.map((entry) => [entry.key, entry])) };
+  }
+
+  /** Returns false if a condition does not hold. */
+  async write(txn: Txn, options: TxnOptions = {}): Promise<boolean> {
+    const { valid, succeeded, ticket } = await this.db.txn(txn, { ...this.#call, ...options });
+    if (!valid) throw this.#timeout(ticket);
+    return succeeded;
+  }
+
+  /** The conditions under which the rollout has not ended in this region. */
+  notEnded(id: string): TxnCompare[] {
+    return [
+      { key: this.keys.start(id), version: null, relation: '>' },
+      { key: this.keys.abort(id), version: null },
+      { key: this.keys.promotion(id), version: null },
+    ];
+  }
+
+  stillOpen(id: string): TxnCompare[] {
+    return [{ key: this.keys.current, value: JSON.stringify({ id }) }, ...this.notEnded(id)];
+  }
+
+  /** The regions that are not evicted; null if the node does not tell. */
+  async regions(): Promise<readonly RegionStatus[] | null> {
+    try {
+      return (await this.db.regions(this.#bounded(1))).filter(({ state }) => state !== 'evicted');
+    } catch (error) {
+      if (error instanceof SkerryError && error.code !== 'ABORTED' && error.code !== 'CLOSED') return null;
+      throw error;
+    }
+  }
+
+  /** Finds the regions that confirm a new write, and waits until this region has their writes, which include their reports. */
+  async probe(): Promise<ReadonlySet<string>> {
+    const regions = (await this.regions()) ?? [];
+    const up = regions.filter(({ state }) => state !== 'down').length;
+    const nonce = randomHex(this.db.runtime.random, 8);
+    const written = await this.db.set(this.keys.probe, nonce, this.#bounded(up < regions.length ? up : 'all'));
+    if (written.outcome !== 'applied') {
+      // This region has no quorum at present, which says nothing about the others.
+      await this.get(this.keys.probe);
+      return this.probe();
+    }
+    const confirmed = written.replicatedTo ?? [];
+    if (confirmed.length > 1 && (await this.catchUp(confirmed.length))) return new Set(confirmed);
+    return new Set(written.region == null ? [] : [written.region]);
+  }
+
+  /** Waits until this region has the writes of so many regions. Returns false if that takes too long. */
+  async catchUp(regions: RegionCount): Promise<boolean> {
+    // A listing waits for every partition, and a get only for that of its key.
+    const page = await this.db.list(this.keys.current, { ...this.#bounded(regions), keysOnly: true, limit: 1 });
+    return !page.timeout && page.behind !== true;
+  }
+
+  /** Waits until all regions have what this client has written or read. Returns false if that takes too long. */
+  async spread(): Promise<boolean> {
+    return (await this.db.replicated(this.#bounded('all'))).valid;
+  }
+
+  #bounded(regions: RegionCount): CallOptions & { readonly timeoutMs: number } {
+    return { ...this.#call, blocking: false, timeoutMs: this.confirmMs, regions };
+  }
+
+  #timeout(ticket?: string): SkerryError {
+    const detail = `while using the rollout records of ${this.prefix}`;
+    return new SkerryError({ code: 'TIMEOUT', detail, ...(ticket !== undefined && { ticket }) });
+  }
+}
+
+export function chunksOf<T>(items: readonly T[], size: number): T[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+}
+
+/** Rejects with `ABORTED` when the signal aborts. */
+export function sleep({ runtime }: RolloutClient, delayMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => {
+      cancel();
+      reject(new SkerryError({ code: 'ABORTED' }));
+    };
+    const cancel = runtime.setTimer(delayMs, () => {
+      signal?.removeEventListener('abort', stop);
+      resolve();
+    });
+    if (signal?.aborted === true) stop();
+    else signal?.addEventListener('abort', stop, { once: true });
+  });
+}
