@@ -38,6 +38,10 @@ const listed: Readonly<Record<string, Listed>> = {
     about: 'write the changes of a directory to the keys under a prefix, in one transaction',
     load: async () => (await import('./commands/apply.ts')).applyCommand,
   },
+  rollout: {
+    about: 'show, resume, promote, abort and undo staged rollouts',
+    load: async () => (await import('./commands/rollout.ts')).rolloutCommand,
+  },
   receipt: {
     about: 'check the state of a quorum-less write (kv set --local)',
     load: async () => (await import('./commands/writes.ts')).receiptCommand,

@@ -2,16 +2,18 @@ import { apply, forget, prepare, type ApplyOptions, type ApplyResult, type Plan 
 import { Command, Option } from 'commander';
 import { complaint } from '../answers.ts';
 import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
+import { confirm } from '../delivery/confirm.ts';
 import { planJson, planText } from '../delivery/plan-output.ts';
 import { asCliError, clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { countOf, Spinner } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
-import { isYes, type Terminal } from '../terminal.ts';
+import { applyInStages, changesKeys } from '../rollout/apply.ts';
+import { settingsOf, withStages, type StageFlags } from '../rollout/flags.ts';
 import { withMessage, type MessageFlags } from './call-flags.ts';
 
-interface ApplyFlags extends PlanFlags, MessageFlags {
+interface ApplyFlags extends PlanFlags, MessageFlags, StageFlags {
   readonly drift?: 'keep' | 'overwrite';
   readonly atomic: boolean;
   readonly allowMassDelete?: boolean;
@@ -21,7 +23,7 @@ interface ApplyFlags extends PlanFlags, MessageFlags {
 }
 
 export function applyCommand(context: CliContext): Command {
-  const command = withMessage(withPlanFlags(new Command('apply')))
+  const command = withStages(withMessage(withPlanFlags(new Command('apply'))))
     .argument('[directory]', 'each file in it is one key')
     .addOption(
       new Option('--drift <decision>', 'keep or overwrite the keys that were changed outside of apply').choices([
@@ -45,9 +47,11 @@ or the prefix changes meanwhile. An incomplete --no-atomic run exits with code 4
 Examples:
   skerry apply config/ --prefix shop/ -m "$(git log -1 --format='%h %s')" --prune
   skerry apply config/ --prefix shop/ --drift keep
+  skerry apply config/ --prefix shop/ --stages 1,25%,100% --bake 30s
   skerry apply --forget --prefix shop/`,
     );
   return onLongSession<ApplyFlags>(context, command, async (session, flags, [directory]) => {
+    const settings = settingsOf(flags);
     if (flags.forget === true) {
       if (directory !== undefined) throw new CliError('--forget takes only --prefix, and no directory');
       return forgetPrefix(session, flags);
@@ -65,8 +69,16 @@ Examples:
       message,
       author,
     };
+    printPlan(session, plan, flags);
+    const isStaged = settings !== null && changesKeys(plan, drift);
+    if (isStaged) return applyInStages(session, plan, { flags, options: { ...options, settings } });
     return applyPlan(session, plan, { flags, options });
   });
+}
+
+function printPlan({ terminal, output }: Session, plan: Plan, flags: ApplyFlags): void {
+  if (output !== 'json') terminal.out(planText(plan, output, flags));
+  else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, 'table', flags));
 }
 
 async function applyPlan(
@@ -75,8 +87,6 @@ async function applyPlan(
   { flags, options }: { readonly flags: ApplyFlags; readonly options: ApplyOptions },
 ): Promise<ExitCode> {
   const { terminal, output } = session;
-  if (output !== 'json') terminal.out(planText(plan, output, flags));
-  else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, 'table', flags));
   let result: ApplyResult | null = null;
   let written = 0;
   const spinner = new Spinner(terminal);
@@ -97,13 +107,6 @@ async function applyPlan(
     if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result }));
   }
   return printResult(session, result);
-}
-
-/** Without a terminal, the command proceeds. */
-async function confirm(terminal: Terminal, question: string): Promise<void> {
-  const reply = await terminal.ask(`${question} [y/N] `);
-  if (reply !== null && !isYes(reply))
-    throw new CliError('refused: not confirmed. Nothing was changed', exitCode.refused);
 }
 
 function incompleteText(written: number): string {
@@ -133,7 +136,9 @@ async function forgetPrefix(session: Session, flags: ApplyFlags): Promise<ExitCo
   const { terminal, output } = session;
   const prefix = visible(flags.prefix);
   if (flags.yes !== true) await confirm(terminal, `Drop the apply record of ${prefix}? Its keys stay.`);
-  const response = await forget(clientOf(session), flags.prefix, callOptions(flags, terminal));
+  const response = await forget(clientOf(session), flags.prefix, callOptions(flags, terminal)).catch((error: unknown) =>
+    Promise.reject(asCliError(error)),
+  );
   if (response === null) throw new CliError(`${prefix} has no apply record`, exitCode.refused);
   const failed = complaint(response);
   if (output === 'json') terminal.out(formatJson(response));

@@ -1,0 +1,54 @@
+import {
+  changeSetOf,
+  startRollout,
+  type Decisions,
+  type Plan,
+  type RolloutOutcome,
+  type StartOptions,
+} from '@skerry/delivery';
+import type { Session } from '../command.ts';
+import { confirm } from '../delivery/confirm.ts';
+import { planJson } from '../delivery/plan-output.ts';
+import { asCliError, clientOf, type PlanFlags } from '../delivery/planning.ts';
+import { isTypedError, type ExitCode } from '../exit-code.ts';
+import { countOf } from '../files/report.ts';
+import { formatJson, visible } from '../output.ts';
+import type { StageFlags } from './flags.ts';
+import { shellWord } from './outcome-text.ts';
+import { control, reportOutcome } from './run.ts';
+
+interface StagedApply {
+  readonly flags: PlanFlags & StageFlags & { readonly yes?: boolean };
+  readonly options: StartOptions;
+}
+
+/** A plan that changes no key needs no rollout, so a pipeline can repeat its command. */
+export function changesKeys({ entries }: Plan, drift: Decisions['drift']): boolean {
+  return entries.some(({ action }) => action !== 'orphan' && (action !== 'drift' || drift !== 'keep'));
+}
+
+export async function applyInStages(session: Session, plan: Plan, staged: StagedApply): Promise<ExitCode> {
+  const { flags, options } = staged;
+  let rollout: RolloutOutcome | null = null;
+  try {
+    const id = await start(session, plan, staged);
+    rollout = await control(session, { prefix: plan.prefix, gate: flags.gate, options: { ...options, id } });
+  } finally {
+    if (session.output === 'json') session.terminal.out(formatJson({ ...planJson(plan, flags), rollout }));
+  }
+  return reportOutcome(session, rollout);
+}
+
+async function start(session: Session, plan: Plan, { flags, options }: StagedApply): Promise<string> {
+  const { terminal } = session;
+  try {
+    // This refuses an invalid plan before the user is asked.
+    const keys = changeSetOf(plan, options, { author: null, message: null, timeMs: 0 })?.changes.length ?? 0;
+    if (flags.yes !== true) await confirm(terminal, `Roll out ${countOf(keys, 'key')} under ${visible(plan.prefix)}?`);
+    return await startRollout(clientOf(session), plan, options);
+  } catch (error) {
+    if (isTypedError(error) && !error.definite)
+      terminal.err(`The rollout may have started. Check with: skerry rollout status ${shellWord(plan.prefix)}\n`);
+    throw asCliError(error);
+  }
+}

@@ -1,0 +1,77 @@
+import {
+  bakeMsDefault,
+  deadlineMarginMs,
+  parseAmount,
+  parseStage,
+  settingsProblem,
+  type Amount,
+  type RolloutSettings,
+  type Stage,
+} from '@skerry/delivery';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { parseDuration } from '../command.ts';
+import { CliError } from '../exit-code.ts';
+
+export interface StageFlags {
+  readonly stages?: readonly Stage[];
+  readonly bake?: number;
+  readonly deadline?: number;
+  readonly gate?: string;
+  readonly hold?: boolean;
+  readonly tolerate?: Amount;
+}
+
+export function gateOption(): Option {
+  return new Option('--gate <command>', 'a shell command that must exit with 0 after each stage').argParser((text) => {
+    // An unset variable in a pipeline must not turn into a gate that always passes.
+    if (text.trim() === '') throw new InvalidArgumentError('It must not be empty.');
+    return text;
+  });
+}
+
+/** Adds the flags with which `apply` starts a rollout. */
+export function withStages(command: Command): Command {
+  return command
+    .addOption(
+      new Option(
+        '--stages <stages>',
+        'roll out in stages, each a total of instances or a region: 1,10%,region:north,100%',
+      )
+        .argParser(parseStages)
+        .conflicts(['forget', 'atomic', 'waitRegions']),
+    )
+    .option('--bake <duration>', 'how long each instance must stay healthy (default: 60s)', parseDuration)
+    .option('--deadline <duration>', 'how long a stage may take (default: the bake time plus 60s)', parseDuration)
+    .addOption(gateOption())
+    .option('--hold', 'stop after the last stage, and leave the promotion to skerry rollout promote')
+    .option('--tolerate <amount>', 'how many selected instances may disappear, such as 2 or 10%', parseTolerance);
+}
+
+function parseStages(text: string): Stage[] {
+  return text.split(',').map((part) => {
+    const stage = parseStage(part.trim());
+    if (stage !== null) return stage;
+    throw new InvalidArgumentError('Each stage must be a positive count, a percentage up to 100%, or region:NAME.');
+  });
+}
+
+function parseTolerance(text: string): Amount {
+  const amount = parseAmount(text);
+  if (amount === null) throw new InvalidArgumentError('It must be a count, or a percentage up to 100%.');
+  return amount;
+}
+
+/** Null without `--stages`. */
+export function settingsOf(flags: StageFlags): RolloutSettings | null {
+  const { stages, bake: bakeMs = bakeMsDefault, tolerate = { count: 0 }, gate, hold = false } = flags;
+  if (stages === undefined) {
+    const given = (['bake', 'deadline', 'gate', 'hold', 'tolerate'] as const).find((name) => flags[name] !== undefined);
+    if (given !== undefined) throw new CliError(`--${given} needs --stages`);
+    return null;
+  }
+  const deadlineMs = flags.deadline ?? bakeMs + deadlineMarginMs;
+  const settings = { stages, bakeMs, deadlineMs, tolerate, hasGate: gate !== undefined, hold };
+  const problem = settingsProblem(settings);
+  if (problem !== null) throw new CliError(problem);
+  return settings;
+}

@@ -1,0 +1,59 @@
+import { runRollout, type RolloutOptions, type RolloutOutcome, type RolloutProgress } from '@skerry/delivery';
+import type { Session } from '../command.ts';
+import { asCliError, clientOf } from '../delivery/planning.ts';
+import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
+import { countOf, Spinner } from '../files/report.ts';
+import { shellGate } from './gate.ts';
+import { namesText, outcomeText, shellWord } from './outcome-text.ts';
+
+export interface RunInput {
+  readonly prefix: string;
+  readonly gate: string | undefined;
+  readonly options: RolloutOptions & { readonly id?: string };
+}
+
+/** Runs the controller in this process, and prints its progress. */
+export async function control(session: Session, { prefix, gate, options }: RunInput): Promise<RolloutOutcome> {
+  const { terminal, output } = session;
+  const spinner = new Spinner(terminal);
+  const print = (line: string): void => {
+    spinner.end();
+    if (output === 'json') terminal.err(`${line}\n`);
+    else terminal.out(`${line}\n`);
+  };
+  const onProgress = ({ event, stage, stageCount, selected, total, healthy, gone, leftOut }: RolloutProgress): void => {
+    const tally = `  ${healthy} of ${selected} healthy${gone === 0 ? '' : `, ${gone} gone`}`;
+    if (event === 'tally') return spinner.show(tally);
+    if (event !== 'stage') return print(event === 'gate' ? '  running the gate' : tally);
+    print(`stage ${stage} of ${stageCount}: ${selected} of ${countOf(Math.max(total, selected), 'instance')}`);
+    if (leftOut.length > 0) print(`  left out as unreachable: ${namesText(leftOut)}`);
+    spinner.show(tally);
+  };
+  terminal.heedAllSignals();
+  try {
+    const gating = gate === undefined ? {} : { gate: shellGate(gate, prefix, terminal) };
+    return await runRollout(clientOf(session), prefix, { ...options, ...gating, onProgress });
+  } catch (error) {
+    if (!isTypedError(error)) throw asCliError(error);
+    const word = shellWord(prefix);
+    const lines = [
+      `${terminal.interrupted.aborted ? 'interrupted' : error.message}. Unless it has ended, the rollout stays in its stage.`,
+      `Continue it with: skerry rollout resume ${word}${gate === undefined ? '' : ' --gate COMMAND'}`,
+      `Or end it with:   skerry rollout abort ${word}`,
+    ];
+    throw new CliError(lines.join('\n'), failureCode(error.code));
+  } finally {
+    spinner.end();
+  }
+}
+
+function failureCode(code: string): ExitCode {
+  if (code === 'SCHEMA_VIOLATION') return exitCode.refused;
+  return code === 'TIMEOUT' ? exitCode.timeout : exitCode.failure;
+}
+
+/** Prints the outcome unless the output is JSON, and returns the exit code of a command that wanted the rollout to succeed. */
+export function reportOutcome({ terminal, output }: Session, outcome: RolloutOutcome): ExitCode {
+  if (output !== 'json') terminal.out(outcomeText(outcome));
+  return outcome.state === 'aborted' || outcome.state === 'undone' ? exitCode.refused : exitCode.valid;
+}
