@@ -511,9 +511,15 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../client
+      '@skerry/config':
+        specifier: workspace:*
+        version: link:../config
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt
+      '@skerry/delivery':
+        specifier: workspace:*
+        version: link:../delivery
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../protocol

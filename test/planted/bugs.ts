@@ -7,6 +7,7 @@ import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
 import { regionBugs } from './bugs-regions.ts';
 import { replicaBugs } from './bugs-replica.ts';
+import { rolloutBugs } from './bugs-rollouts.ts';
 import { storageBugs } from './bugs-storage.ts';
 import { transactionBugs } from './bugs-transactions.ts';
 import type { PlantedBug } from './lib/bug.ts';
@@ -22,5 +23,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...mergeBugs,
   ...historyBugs,
   ...frontEndBugs,
+  ...rolloutBugs,
   ...storageBugs,
 ];

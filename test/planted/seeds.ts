@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds|rollouts`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -22,6 +22,8 @@ interface Simulator {
   readonly withThreeRegions: (plan: unknown) => unknown;
   /** To one with the calls of the etcd and Consul front ends. */
   readonly withFrontEnds: unknown;
+  /** To one with staged rollouts. */
+  readonly withRollouts: unknown;
   runSeed(
     seed: number,
     options: { readonly adjust?: unknown },
@@ -36,6 +38,7 @@ const {
   withHistory,
   withPlacement,
   withReturns,
+  withRollouts,
   withSplits,
   withThreeRegions,
   withUsers,
@@ -49,6 +52,7 @@ const adjust = {
   returns: withReturns,
   voters: withVoters,
   frontEnds: withFrontEnds,
+  rollouts: withRollouts,
   history: (plan: unknown) => withHistory(withThreeRegions(plan)),
 }[worlds];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed++) {

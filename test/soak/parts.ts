@@ -16,6 +16,7 @@ const simulatorModes = [
   '--history',
   '--history --splits',
   '--front-ends',
+  '--rollouts',
   '--placement',
   '--splits',
   '--lasting',

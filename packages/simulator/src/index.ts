@@ -7,5 +7,6 @@ export { withHistory, withThreeRegions } from './history/plan.ts';
 export { withPlacement } from './placement.ts';
 export { EventQueue } from './event-queue.ts';
 export { withReturns } from './returns/plan.ts';
+export { withRollouts } from './rollouts/plan.ts';
 export { withSplits } from './splits.ts';
 export { withVoters } from './voters/plan.ts';

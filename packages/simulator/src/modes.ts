@@ -6,6 +6,7 @@ import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
 import { withReturns, withSoleSurvivor } from './returns/plan.ts';
+import { withRollouts } from './rollouts/plan.ts';
 import { withSplits } from './splits.ts';
 import { withVoters } from './voters/plan.ts';
 import { drawFinalization } from './plan-upgrade.ts';
@@ -23,6 +24,7 @@ export const modeNames = [
   'voters',
   'history',
   'front-ends',
+  'rollouts',
   'upgrade',
 ] as const;
 
@@ -46,8 +48,10 @@ function shapeOf({
   voters,
   history,
   'front-ends': frontEnds,
+  rollouts,
 }: Modes): (plan: Plan) => Plan {
   if (frontEnds) return withFrontEnds;
+  if (rollouts) return withRollouts;
   const adjust = (drawn: Plan): Plan => {
     if (voters) return withVoters(drawn);
     if (survivors) return withSoleSurvivor(drawn);

@@ -41,6 +41,16 @@ export interface RegionsPlan {
   readonly voters?: VotersPlan;
   /** Present in the `--front-ends` mode, which has its own workload and checkers too, and the same operator. */
   readonly frontEnds?: VotersPlan;
+  /** Present in the `--rollouts` mode, which has its own workload and checker. */
+  readonly rollouts?: RolloutsPlan;
+}
+
+export interface RolloutsPlan {
+  readonly instances: number;
+  /** How often an instance crashes or pauses. */
+  readonly instanceFaults: number;
+  /** The chance that an operator aborts, promotes, undoes or writes a hotfix, instead of running a controller. */
+  readonly meddleChance: number;
 }
 
 export interface VotersPlan {

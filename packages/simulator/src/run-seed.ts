@@ -49,11 +49,8 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const plan = options.adjust?.(drawn) ?? drawn;
   const journal: Journal = new Journal(() => system.queue.nowMs);
   const system = new System(plan, random.fork(), { sink: options.sink ?? null, position: () => journal.position });
-  if (plan.voters !== undefined) {
-    const { VotersRun } = await import('./voters/run.ts');
-    return runOwnWorkload(system, new VotersRun(system, plan.voters, random));
-  }
-  if (plan.frontEnds !== undefined) return runOwnWorkload(system, new FrontEndsRun(system, plan.frontEnds, random));
+  const workload = await ownWorkloadOf(system, random);
+  if (workload !== null) return runOwnWorkload(system, workload);
   const violations: RunViolation[] = [];
   const counts: Counts = { open: 0, nextValue: 1, stopped: false };
   const users = await usersOf(system, { journal, counts });
@@ -112,6 +109,13 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 
 /** A mode that has its own clients and checkers. */
 type OwnWorkload = Pick<FrontEndsRun, 'run' | 'violations' | 'callCount'>;
+
+async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnWorkload | null> {
+  const { voters, rollouts, frontEnds } = system.plan;
+  if (voters !== undefined) return new (await import('./voters/run.ts')).VotersRun(system, voters, random);
+  if (rollouts !== undefined) return new (await import('./rollouts/run.ts')).RolloutsRun(system, rollouts, random);
+  return frontEnds === undefined ? null : new FrontEndsRun(system, frontEnds, random);
+}
 
 async function runOwnWorkload(system: System, run: OwnWorkload): Promise<RunResult> {
   const finalizer = new Finalizer(system);

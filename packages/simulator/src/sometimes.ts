@@ -105,6 +105,16 @@ export const sometimesNames = [
   'lock region moved',
   'rule change refused for a lease',
   'range reproduced by changes',
+  'candidate run',
+  'rollout promoted',
+  'rollout stopped by an instance',
+  'rollout stopped by a hotfix',
+  'rollout lost to a concurrent start',
+  'abort concurrent with a promotion',
+  'promotion undone',
+  'controller crashed',
+  'instance crashed',
+  'instance lost its lease',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

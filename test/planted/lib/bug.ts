@@ -18,6 +18,8 @@ export type Bench =
   | { readonly kind: 'history' }
   /** Clients make the calls of the etcd and Consul front ends, and operators move lock regions. */
   | { readonly kind: 'frontEnds' }
+  /** Controllers and instances run staged rollouts. */
+  | { readonly kind: 'rollouts' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
   | { readonly kind: 'raft' }
   /** Unit tests: files, from the repository's folder. */
@@ -48,6 +50,7 @@ export const returningRegions: Bench = { kind: 'returns' };
 export const votingRegions: Bench = { kind: 'voters' };
 export const history: Bench = { kind: 'history' };
 export const frontEnds: Bench = { kind: 'frontEnds' };
+export const rollouts: Bench = { kind: 'rollouts' };
 export const raft: Bench = { kind: 'raft' };
 
 export function tests(...files: string[]): Bench {

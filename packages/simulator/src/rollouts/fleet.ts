@@ -1,0 +1,66 @@
+import type { SeededRandom } from '@skerry/base';
+import { connectWith, SkerryError, type Client } from '@skerry/client';
+import { DeliveryError } from '@skerry/delivery';
+import type { System } from '../system.ts';
+import { Doors } from '../users/doors.ts';
+import { Road } from '../users/road.ts';
+import { UserProcess } from '../users/user-process.ts';
+import type { World } from '../world.ts';
+import { RolloutChecker } from './checker.ts';
+
+/** A real client in a process of its own. */
+export interface Caller {
+  readonly db: Client;
+  readonly process: UserProcess;
+}
+
+/** Longer than any run, so that a process that stalls for so long has crashed. */
+export const foreverMs = 1e9;
+
+/** What the instances and the operators of one run share. */
+export class Fleet {
+  readonly system: System;
+  readonly checker: RolloutChecker;
+  /** The faults are over, and nobody starts anything new. */
+  isStopped = false;
+  readonly #doors: Doors;
+
+  constructor(system: System) {
+    this.system = system;
+    this.checker = new RolloutChecker(() => system.queue.nowMs);
+    this.#doors = new Doors(system);
+  }
+
+  async connect(world: World, random: SeededRandom): Promise<Caller> {
+    const { queue } = this.system;
+    const shape = { delayMs: { min: 0.1, max: 0.5 }, bytesPerMs: 125_000 };
+    const roads = { to: new Road(queue, random.fork(), shape), from: new Road(queue, random.fork(), shape) };
+    const process: UserProcess = new UserProcess({
+      queue,
+      random: random.fork(),
+      dial: (url, listener) => this.#doors.dial(url, { process, listener, roads: () => roads }),
+      onRun: () => this.system.owePromises(),
+    });
+    const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
+    return { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000 }), process };
+  }
+
+  /** Runs a task beside the others. A refusal or a failed call is an ordinary end. */
+  spawn(task: Promise<unknown>): void {
+    task.catch((error: Error) => {
+      if (error instanceof SkerryError || error instanceof DeliveryError) this.system.trace.line(error.message);
+      else this.checker.violate('crash', error.stack ?? error.message);
+    });
+    this.system.owePromises();
+  }
+}
+
+/** The client with some of its methods replaced, so that the checker sees what production code sends and receives. */
+export function tapped(db: Client, methods: Readonly<Partial<Record<keyof Client, unknown>>>): Client {
+  return new Proxy(db, {
+    get: (target, name): unknown => {
+      const member: unknown = Object.hasOwn(methods, name) ? Reflect.get(methods, name) : Reflect.get(target, name);
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
+}
