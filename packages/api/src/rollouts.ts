@@ -20,11 +20,11 @@ export interface RolloutKeys {
   /** A {@link RolloutPromotion}, which is written in one transaction with the keys. */
   promotion(id: string): string;
   /** A {@link RolloutSelection}. Each instance watches only its own. */
-  selection(process: string): string;
+  selection(processId: string): string;
   /** A record that only controllers read, such as a stage or a summary. */
   controller(name: string): string;
   /** An {@link InstanceReport}, on a lease. */
-  report(process: string): string;
+  report(processId: string): string;
   /** An {@link InstanceFailure}, without a lease. It is stored by the instance's name, which outlasts a restart. */
   failure(id: string, instance: string): string;
 }
@@ -37,9 +37,9 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     start: (id) => key(`events/${id}/start`),
     abort: (id) => key(`events/${id}/abort`),
     promotion: (id) => key(`events/${id}/promotion`),
-    selection: (process) => key(`selection/${process}`),
+    selection: (processId) => key(`selection/${processId}`),
     controller: (name) => key(`controller/${name}`),
-    report: (process) => recordKey('report', prefix, `instance/${process}`),
+    report: (processId) => recordKey('report', prefix, `instance/${processId}`),
     failure: (id, instance) => recordKey('report', prefix, `failure/${id}/${instance}`),
   };
 }
