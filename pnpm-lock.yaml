@@ -196,6 +196,9 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../client
+      '@skerry/config':
+        specifier: workspace:*
+        version: link:../config
       '@skerry/delivery':
         specifier: workspace:*
         version: link:../delivery
@@ -226,6 +229,9 @@ importers:
       lossless-json:
         specifier: 'catalog:'
         version: 4.3.3
+      prom-client:
+        specifier: 'catalog:'
+        version: 15.1.3
       reflect-metadata:
         specifier: 'catalog:'
         version: 0.2.2

@@ -1,0 +1,15 @@
+import { formatJson, visible, type OutputFormat } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
+
+type AgentEvent = 'started' | 'switched' | 'reloaded' | 'state' | 'problem' | 'stopped';
+
+/** `fields` appear only in JSON, so the message repeats the ones that a reader needs. */
+export type Log = (event: AgentEvent, message: string, fields?: object) => void;
+
+/** Writes one line for each event to standard output. */
+export function logTo(terminal: Terminal, output: OutputFormat): Log {
+  return (event, message, fields) => {
+    const time = new Date().toISOString();
+    terminal.out(output === 'json' ? formatJson({ time, event, message, ...fields }) : `${time} ${visible(message)}\n`);
+  };
+}
