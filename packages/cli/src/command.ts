@@ -7,7 +7,7 @@ import type { Credentials } from './credentials.ts';
 import type { CallOptions, Database } from './database.ts';
 import { CliError, exitCode } from './exit-code.ts';
 import { keyOf } from './key-text.ts';
-import { resolveSettings, type ConnectionFlags } from './settings.ts';
+import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 import type { OutputFormat } from './output.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -221,18 +221,17 @@ async function runSession(
   body: (session: Session, connectMs: number) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
-  const { endpoints, dev, home, failover, output, credentials } = resolveSettings(flags, terminal.env);
+  const settings = resolveSettings(flags, terminal.env);
+  const { home, output, credentials } = settings;
   context.credentials = credentials;
   let startedMs = performance.now();
   const onSearch = (): void => {
     startedMs = performance.now();
   };
   const bound = flags.timeout === undefined ? {} : { timeoutMs: flags.timeout };
-  // A dead region cannot announce the others. The home is named, so that it stays the first region in that case.
-  const others = failover ? (dev?.otherEndpoints ?? []) : [];
-  const db = await context.connect([...endpoints, ...others], terminal.interrupted, {
-    home: home ?? (others.length === 0 ? null : (dev?.firstRegion ?? null)),
-    failover,
+  const { endpoints, ...route } = routeOf(settings);
+  const db = await context.connect(endpoints, terminal.interrupted, {
+    ...route,
     onSearch,
     ...warnings(terminal),
     ...bound,
@@ -242,6 +241,19 @@ async function runSession(
   } finally {
     await db.close();
   }
+}
+
+/** The endpoints to connect to, and the region to stay in. */
+export function routeOf({
+  endpoints,
+  dev,
+  home,
+  failover,
+}: Settings): Pick<Settings, 'endpoints' | 'home' | 'failover'> {
+  // A dead region cannot announce the others. The home is named, so that it stays the first region in that case.
+  const others = failover ? (dev?.otherEndpoints ?? []) : [];
+  const first = others.length === 0 ? null : (dev?.firstRegion ?? null);
+  return { endpoints: [...endpoints, ...others], home: home ?? first, failover };
 }
 
 /** What took no time worth speaking of leaves all of it. */

@@ -54,6 +54,10 @@ const listed: Readonly<Record<string, Listed>> = {
     about: 'manage the schemas that values must satisfy, and check stored values',
     load: async () => (await import('./commands/schema.ts')).schemaCommand,
   },
+  agent: {
+    about: 'keep a prefix as files, reload an application, and take part in staged rollouts',
+    load: async () => (await import('./commands/agent.ts')).agentCommand,
+  },
   backup: {
     about: 'save, verify and restore backups of a region',
     load: async () => (await import('./commands/backup.ts')).backupCommand,

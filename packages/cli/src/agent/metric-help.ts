@@ -1,0 +1,6 @@
+/** Help texts, by metric name without the prefix. `npm run generate` lists them in docs/metrics.md. */
+export const agentMetricHelp = {
+  agent_version_info: 'Always 1, by version. On a candidate, the label `rollout` has its ID.',
+  agent_state: '1 for baking, healthy or unhealthy and 0 for the other two, by state.',
+  agent_last_contact_timestamp_seconds: 'Unix time of the last contact with Skerry. Absent before the first.',
+} as const;

@@ -1,0 +1,44 @@
+import type { InstanceStatus } from '@skerry/config';
+import { listen, makeServer } from '@skerry/sockets';
+import { Gauge, Registry } from 'prom-client';
+import { CliError } from '../exit-code.ts';
+import { agentMetricHelp } from './metric-help.ts';
+
+export interface AgentStatus {
+  /** Null while the agent starts. */
+  readonly status: InstanceStatus | null;
+  readonly sinceContactMs: number | null;
+}
+
+export interface MetricsAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Serves `/metrics` until the returned function is called. */
+export async function serveMetrics(address: MetricsAddress, status: () => AgentStatus): Promise<() => void> {
+  const server = makeServer(({ url = '' }, response) => {
+    if (url.split('?')[0] !== '/metrics') return void response.writeHead(404).end('Not found; use /metrics.\n');
+    const registry = registryOf(status());
+    void registry.metrics().then((text) => response.writeHead(200, { 'content-type': registry.contentType }).end(text));
+  });
+  try {
+    await listen(server, address);
+  } catch (error) {
+    throw new CliError(`cannot serve metrics: ${(error as Error).message}`);
+  }
+  return () => server.close().closeAllConnections();
+}
+
+function registryOf({ status, sinceContactMs }: AgentStatus): Registry {
+  const registry = new Registry();
+  const gauge = (name: keyof typeof agentMetricHelp, ...labelNames: string[]): Gauge =>
+    new Gauge({ name: `skerry_${name}`, help: agentMetricHelp[name], labelNames, registers: [registry] });
+  if (sinceContactMs !== null) gauge('agent_last_contact_timestamp_seconds').set((Date.now() - sinceContactMs) / 1_000);
+  if (status === null) return registry;
+  const { version, rollout, state } = status;
+  if (version !== null) gauge('agent_version_info', 'version', 'rollout').set({ version, rollout: rollout ?? '' }, 1);
+  const byState = gauge('agent_state', 'state');
+  for (const each of ['baking', 'healthy', 'unhealthy']) byState.set({ state: each }, Number(each === state));
+  return registry;
+}

@@ -1,0 +1,134 @@
+import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Client } from '@skerry/client';
+import {
+  followPrefix,
+  type FollowPrefixOptions,
+  type InstanceProblem,
+  type PrefixFollower,
+  type RolloutOptions,
+} from '@skerry/config';
+import { CliError, exitCode } from '../exit-code.ts';
+import { probeHealth } from './hooks.ts';
+import { describeVersion, Installer, type InstallerOptions } from './installer.ts';
+import type { MetricsAddress } from './metrics.ts';
+import { VersionedDirectory } from './versioned-directory.ts';
+
+export interface AgentOptions extends InstallerOptions, Omit<RolloutOptions, 'health'> {
+  readonly dir: string;
+  readonly fileMode: number;
+  readonly health: string | undefined;
+  readonly metrics: MetricsAddress | null;
+  /** With `--once`, how long to wait for Skerry. Otherwise null. */
+  readonly onceTimeoutMs: number | null;
+  readonly connect: () => Promise<Client>;
+  readonly signal: AbortSignal;
+}
+
+const pollMs = 50;
+
+/** Runs until `signal` aborts or, with `--once`, until the directory has a version. */
+export async function runAgent(options: AgentOptions): Promise<void> {
+  const directory = await VersionedDirectory.open(options.dir, { prefix: options.prefix, fileMode: options.fileMode });
+  try {
+    await new Agent(directory, options).run();
+  } finally {
+    directory.close();
+  }
+}
+
+class Agent {
+  readonly #directory: VersionedDirectory;
+  readonly #options: AgentOptions;
+  readonly #installer: Installer;
+  #follower: PrefixFollower | null = null;
+  #isInStep = false;
+  /** The last problem of each kind since the status changed. Retries repeat a problem, and the log has it once. */
+  readonly #problems = new Map<InstanceProblem['kind'], InstanceProblem>();
+
+  constructor(directory: VersionedDirectory, options: AgentOptions) {
+    this.#directory = directory;
+    this.#options = options;
+    this.#installer = new Installer(directory, options);
+  }
+
+  async run(): Promise<void> {
+    const { prefix, onceTimeoutMs, signal, log } = this.#options;
+    const stopMetrics = await this.#serveMetrics();
+    try {
+      log('started', `keeping ${prefix} in ${this.#directory.path}`, { prefix, dir: this.#directory.path });
+      const initial = await this.#installer.initial();
+      this.#follower = followPrefix(this.#options.connect, { ...this.#followOptions(), initial });
+      if (onceTimeoutMs !== null) await this.#syncOnce(this.#follower, onceTimeoutMs);
+      else if (!signal.aborted) await once(signal, 'abort');
+    } finally {
+      stopMetrics();
+      await this.#follower?.close();
+    }
+    log('stopped', 'stopped');
+  }
+
+  #followOptions(): FollowPrefixOptions {
+    const { prefix, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
+    const env = { ...this.#options.env, SKERRY_DIR: this.#directory.path };
+    return {
+      prefix,
+      instance,
+      register: this.#options.onceTimeoutMs === null,
+      health: health === undefined ? undefined : (signal) => probeHealth(health, { env, signal }),
+      healthIntervalMs,
+      healthTimeoutMs,
+      healthMisses,
+      check: (version, signal) => this.#step(this.#installer.check(version, signal)),
+      activate: (version) => this.#step(this.#installer.activate(version)),
+      keep: (version) => this.#step(this.#installer.keep(version)),
+      onStatus: (status) => {
+        const { version, rollout, state, reason } = status;
+        if (state === 'healthy') this.#problems.clear();
+        log('state', `${describeVersion(version, rollout)}: ${state}${reason === null ? '' : `: ${reason}`}`, status);
+      },
+      onProblem: (problem) => {
+        const { kind, message } = problem;
+        if (this.#problems.get(kind)?.message !== message || kind === 'candidate') log('problem', message, problem);
+        this.#problems.set(kind, problem);
+      },
+    };
+  }
+
+  async #step(step: Promise<void>): Promise<void> {
+    this.#isInStep = true;
+    try {
+      await step;
+    } finally {
+      this.#isInStep = false;
+    }
+  }
+
+  /** The timeout limits the wait for Skerry. It does not interrupt a check or a reload. */
+  async #syncOnce(follower: PrefixFollower, timeoutMs: number): Promise<void> {
+    const { signal, log } = this.#options;
+    const deadlineMs = performance.now() + timeoutMs;
+    const isDenied = (): boolean => /^(FORBIDDEN|UNAUTHENTICATED)$/.test(this.#problems.get('unreachable')?.code ?? '');
+    do {
+      const reason = await Promise.race([follower.synced, delay(pollMs, undefined, { signal, ref: false })]);
+      if (reason === null) return;
+      if (reason !== undefined) throw new CliError(reason, exitCode.refused);
+    } while (this.#isInStep || (performance.now() < deadlineMs && !isDenied()));
+    const failure = this.#problems.get('activate');
+    if (failure !== undefined) throw new CliError(failure.message, exitCode.refused);
+    const problem = this.#problems.get('unreachable') ?? this.#problems.get('behind');
+    const why = problem?.message ?? `Skerry did not respond within ${timeoutMs} ms`;
+    if (follower.status.version === null)
+      throw new CliError(`no version is available: ${why}`, isDenied() ? exitCode.failure : exitCode.timeout);
+    log('problem', `keeping the version on disk: ${why}`, { kind: 'unreachable' });
+  }
+
+  async #serveMetrics(): Promise<() => void> {
+    if (this.#options.metrics === null) return () => {};
+    const { serveMetrics } = await import('./metrics.ts');
+    return serveMetrics(this.#options.metrics, () => ({
+      status: this.#follower?.status ?? null,
+      sinceContactMs: this.#follower?.sinceContactMs ?? null,
+    }));
+  }
+}
