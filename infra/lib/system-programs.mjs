@@ -44,6 +44,7 @@ export const systemPrograms = [
     variable: 'SKERRY_NATS_SERVER',
   },
   { name: 'promtool', tests: 'alert rules', source: 'Debian', package: 'prometheus', isService: true },
+  { name: 'nginx', tests: 'rollouts through agents', source: 'Debian', package: 'nginx', isService: true },
   { name: 'helm', tests: 'the Helm chart', source: 'conda-forge', package: 'kubernetes-helm' },
   { name: 'docker-compose', tests: 'the Compose files', source: 'conda-forge', package: 'docker-compose' },
 ];
