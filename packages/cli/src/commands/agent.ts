@@ -1,8 +1,8 @@
-import { prefixProblem } from '@skerry/protocol';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isUrl } from '../agent/hooks.ts';
 import { logTo } from '../agent/log.ts';
 import { onRun, parseCount, parseDuration, routeOf, withConnection, type CliContext } from '../command.ts';
+import { clientOf, parsePrefix } from '../delivery/planning.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import { resolveSettings, type ConnectionFlags } from '../settings.ts';
 
@@ -88,18 +88,13 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
     healthMisses: flags.healthMisses,
     metrics: flags.metricsPort === undefined ? null : { host: flags.metricsHost, port: flags.metricsPort },
     onceTimeoutMs: flags.once === true ? (flags.timeout ?? onceTimeoutMsDefault) : null,
-    connect: async () => clientOf(await connect(endpoints, ended.signal, { ...settings.credentials, ...route })),
+    connect: async () =>
+      clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) }),
     env: terminal.env,
     log: logTo(terminal, settings.output),
     signal,
   }).finally(() => ended.abort());
   return exitCode.valid;
-}
-
-function parsePrefix(text: string): string {
-  const problem = prefixProblem(text);
-  if (problem !== null) throw new InvalidArgumentError(`It ${problem}.`);
-  return text;
 }
 
 /** An unset shell variable must not turn a check into a command that always passes. */

@@ -40,15 +40,15 @@ export function withPlanFlags(command: Command): Command {
     .option('--show-secrets', 'print the values that a schema marks as secret');
 }
 
-function parsePrefix(text: string): string {
+export function parsePrefix(text: string): string {
   const prefix = keyOf(text);
   const problem = prefixProblem(prefix);
   if (problem !== null) throw new InvalidArgumentError(`It ${problem}.`);
   return prefix;
 }
 
-export function clientOf({ db }: Session): Client {
-  if (db.client === undefined) throw new CliError('plan and apply need a connection to a cluster');
+export function clientOf({ db }: Pick<Session, 'db'>): Client {
+  if (db.client === undefined) throw new CliError('this command needs a connection to a cluster');
   return db.client;
 }
 
