@@ -53,8 +53,8 @@ class Host {
     return existsSync(join(this.#root, name)) ? readFileSync(join(this.#root, name), 'utf8') : null;
   }
 
-  touch(name: string): void {
-    writeFileSync(join(this.#root, name), '');
+  write(name: string, text = ''): void {
+    writeFileSync(join(this.#root, name), text);
   }
 }
 
@@ -94,11 +94,11 @@ test('a failed reload is retried, changes during a reload are combined, and the 
   const agent = host.agent(['--reload', slow, '--metrics-port', `${port}`, '-o', 'json']);
   await agent.prints('"state":"unhealthy"');
   expect(await metrics()).toContain('skerry_agent_state{state="unhealthy"} 1');
-  host.touch('up');
+  host.write('up');
   await agent.until('a retry', () => host.read('loaded') === 'A');
   for (const value of 'BCDEFG') await db.set('busy/main', value);
   await db.get('busy/main');
-  host.touch('go');
+  host.write('go');
   await agent.until('the last value', () => host.read('loaded')?.endsWith('G'));
   // The last write can still be on its way to the agent when the first reload ends.
   expect(host.read('loaded')).toMatch(/^AF?G$/);
@@ -147,6 +147,21 @@ test('files stay when the token loses its right to a part of the prefix', async 
   const fresh = new Host('rights/');
   expect((await fresh.agent(['--once'], env).ended).code).toBe(1);
   expect(fresh.read('files')).toBeNull();
+});
+
+test('an agent whose token is revoked continues with the new token in its token file', async () => {
+  const host = new Host('rotated/');
+  await db.set('rotated/main', 'A');
+  await dev.skerry('access', 'role', 'set', 'rotated', '--allow', 'read,watch,report:rotated/');
+  const issue = async (name: string): Promise<void> =>
+    host.write('token', (await dev.skerry('access', 'token', 'create', name, '--role', 'rotated')).out);
+  await issue('first');
+  const agent = host.agent([], { SKERRY_ACCESS_TOKEN: '', SKERRY_ACCESS_TOKEN_FILE: 'token' });
+  await agent.prints(': healthy');
+  await issue('second');
+  expect(await dev.skerry('access', 'token', 'del', 'first')).toMatchObject({ code: 0 });
+  await db.set('rotated/main', 'B');
+  await agent.until('the change', () => host.read('files/main') === 'B', 20_000);
 });
 
 test('--once exits with 2 for a version that is rejected, and with 3 if it finds none', async () => {

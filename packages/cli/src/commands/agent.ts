@@ -1,3 +1,4 @@
+import type { Client } from '@skerry/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isUrl } from '../agent/hooks.ts';
 import { logTo } from '../agent/log.ts';
@@ -68,12 +69,16 @@ export function agentCommand(context: CliContext): Command {
 async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promise<number> {
   if (flags.timeout !== undefined && flags.once !== true)
     throw new CliError('--timeout needs --once; to limit --check and --reload, use --command-timeout');
-  const settings = resolveSettings(flags, terminal.env);
-  const { endpoints, ...route } = routeOf(settings);
-  const signal = terminal.interrupted;
+  const { output } = resolveSettings(flags, terminal.env);
   terminal.heedAllSignals();
   const { runAgent } = await import('../agent/run-agent.ts');
   const ended = new AbortController();
+  const connectClient = async (): Promise<Client> => {
+    // The files are read again, so that an agent whose token was revoked finds the new one.
+    const settings = resolveSettings(flags, terminal.env);
+    const { endpoints, ...route } = routeOf(settings);
+    return clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) });
+  };
   await runAgent({
     prefix: flags.prefix,
     dir: flags.dir,
@@ -88,11 +93,10 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
     healthMisses: flags.healthMisses,
     metrics: flags.metricsPort === undefined ? null : { host: flags.metricsHost, port: flags.metricsPort },
     onceTimeoutMs: flags.once === true ? (flags.timeout ?? onceTimeoutMsDefault) : null,
-    connect: async () =>
-      clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) }),
+    connect: connectClient,
     env: terminal.env,
-    log: logTo(terminal, settings.output),
-    signal,
+    log: logTo(terminal, output),
+    signal: terminal.interrupted,
   }).finally(() => ended.abort());
   return exitCode.valid;
 }
