@@ -22,7 +22,7 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
   const releases = (): unknown[] => servers.map(({ release }) => release);
   const newReloads = (): number[] => servers.map(({ reloads }, i) => reloads - (before.reloads[i] ?? 0));
   /** While a reload is in progress, the old and the new worker can take turns. */
-  const servedBy = (server: WebServer): string[] => [...new Set(server.served.map(({ body }) => body))];
+  const servedBy = (server: WebServer): string[] => [...new Set(server.served)];
 
   function apply(site: string, flags: readonly string[] = [], region = 0): Program {
     writeFileSync(join(directory, 'config', 'site.conf'), site);
@@ -33,6 +33,10 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
   async function exitOf(program: Program, code: number): Promise<string> {
     expect((await program.ended).code, program.describe()).toBe(code);
     return program.stdout + program.stderr;
+  }
+
+  async function untilHealthy(): Promise<void> {
+    await until('all agents to be healthy', () => servers.every((server) => server.isHealthyOnStoredValues));
   }
 
   beforeAll(async () => {
@@ -50,12 +54,12 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
   });
 
   beforeEach(async () => {
-    await until('all servers to be healthy', () => servers.every(({ log }) => log.trimEnd().endsWith(': healthy')));
+    onTestFailed(() => console.error(servers.map(({ name, log }) => `${name}\n${log}`).join('\n')));
+    await untilHealthy();
     await skerry.cluster.level();
     for (const server of servers) server.served.length = 0;
     await until('all servers to respond', () => !releases().includes(undefined));
     before = { release: servers[0]?.release ?? '', reloads: servers.map(({ reloads }) => reloads) };
-    onTestFailed(() => console.error(servers.map(({ name, log }) => `${name}\n${log}`).join('\n')));
   });
 
   afterAll(async () => {
@@ -94,6 +98,7 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
     writeFileSync(trigger, '');
     await expect.poll(() => canary.release, { timeout: 5_000 }).toBe(before.release);
     await skerry.cluster.heal();
+    await skerry.cluster.level();
     const resume = new Program([
       process.execPath,
       skerryBin,
@@ -119,7 +124,7 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
 
     await skerry.command(['rollout', 'promote', 'shop/']);
     expect(await etcd.getAll().strings()).toEqual({ 'shop/site.conf': site });
-    await until('all agents to run stored values', () => servers.every(({ log }) => /stored.*: healthy\n$/.test(log)));
+    await untilHealthy();
     expect(newReloads()).toEqual([1, 1, 1, 1]);
     expect(servers.map(servedBy)).toEqual(servers.map(() => [before.release, 'good']));
   });

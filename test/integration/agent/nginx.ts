@@ -25,8 +25,7 @@ export interface WebServerOptions {
 export class WebServer {
   readonly name: string;
   /** Each change in the responses: a release, or the error of a failed request. */
-  readonly served: { readonly body: string; readonly timeMs: number }[] = [];
-  requests = 0;
+  readonly served: string[] = [];
   readonly #options: WebServerOptions;
   #nginx: Program | null = null;
   #agent: Program | null = null;
@@ -67,11 +66,16 @@ export class WebServer {
   }
 
   get release(): string | undefined {
-    return this.served.at(-1)?.body;
+    return this.served.at(-1);
   }
 
   get log(): string {
     return this.#agent?.stdout ?? '';
+  }
+
+  get isHealthyOnStoredValues(): boolean {
+    const states = this.log.match(/(?<=^\S+ )(?:no version|stored version|candidate).*/gm);
+    return /^stored version \w+: healthy$/.test(states?.at(-1) ?? '');
   }
 
   async stop(): Promise<void> {
@@ -84,8 +88,7 @@ export class WebServer {
   async #sendRequests(): Promise<void> {
     while (!this.#isStopping) {
       const body = await this.#request();
-      this.requests++;
-      if (body !== this.release) this.served.push({ body, timeMs: performance.now() });
+      if (body !== this.release) this.served.push(body);
       await pause(15);
     }
   }
