@@ -41,8 +41,7 @@ actions read, watch and report on the whole prefix.
 With --once, the exit code is 2 if the version fails its check or reload, and 3 if neither Skerry nor the disk has one.
 
 Examples:
-  skerry agent --prefix shop/ --dir /etc/shop/current --check 'nginx -t -c "$SKERRY_DIR/nginx.conf"' \\
-    --reload 'nginx -s reload' --health http://127.0.0.1:8080/healthz
+  skerry agent --prefix shop/ --dir /etc/shop/current --reload "nginx -s reload" --health http://127.0.0.1:8080/healthz
   skerry agent --prefix shop/ --dir /config/current --once`;
 
 export function agentCommand(context: CliContext): Command {
