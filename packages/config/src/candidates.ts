@@ -69,7 +69,7 @@ export class Candidates {
   /** When a watch of the stored keys last started over, which can hide changes. */
   #resetMs = Number.NEGATIVE_INFINITY;
   /** When {@link step} must run again even without news. */
-  dueMs = Number.POSITIVE_INFINITY;
+  dueMs: number = Number.POSITIVE_INFINITY;
 
   constructor(prefix: string) {
     this.#prefix = prefix;
