@@ -1,9 +1,8 @@
 import { supersededReason, writeAbort } from './endings.ts';
 import type { RolloutRecords } from './records.ts';
-import { chunksOf, type RolloutStore } from './store.ts';
+import type { RolloutStore } from './store.ts';
 
 export const summariesMax = 20;
-const deletesPerTxn = 500;
 
 /**
  * Deletes the records of ended rollouts. It does nothing unless all regions respond, and a later call then makes up for it.
@@ -58,6 +57,5 @@ export function obsoleteKeys(before: RolloutRecords, after: RolloutRecords): str
 
 async function remove(store: RolloutStore, records: RolloutRecords, keys: readonly string[]): Promise<void> {
   const present = keys.filter((key) => records.stored.has(key));
-  for (const chunk of chunksOf(present, deletesPerTxn))
-    await store.write({ then: chunk.map((key) => ({ delete: key })) });
+  for (const chunk of store.batchesOf(present)) await store.write({ then: chunk.map((key) => ({ delete: key })) });
 }

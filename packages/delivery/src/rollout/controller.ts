@@ -6,7 +6,7 @@ import type { SelectionRecord, StageRecord, StartRecord } from './formats.ts';
 import { conclude, requireOpen, type RolloutOutcome } from './outcome.ts';
 import type { RolloutRecords } from './records.ts';
 import { chooseStage, untestedKeys } from './selection.ts';
-import { chunksOf, RolloutRefusal, RolloutStore, sleep, type RolloutClient, type RolloutOptions } from './store.ts';
+import { RolloutRefusal, RolloutStore, sleep, type RolloutClient, type RolloutOptions } from './store.ts';
 
 /** `stage`: it has begun. `tally`: its instances have changed. `gate`: the gate is running. `passed`: the stage is complete. */
 export interface RolloutProgress extends Tally {
@@ -31,8 +31,6 @@ export interface RunOptions extends RolloutOptions {
   readonly gate?: Gate;
   readonly onProgress?: (progress: RolloutProgress) => void;
 }
-
-const selectionsPerTxn = 500;
 
 /** Runs a rollout from its current stage until it ends or is held. If the call rejects, the rollout stays in its stage. */
 export async function runRollout(db: RolloutClient, prefix: string, options: RunOptions = {}): Promise<RolloutOutcome> {
@@ -63,7 +61,9 @@ class Controller {
   readonly #feed: RolloutFeed;
   #stage: StageRecord = { number: 0, processes: [], total: 0, leftOut: [] };
   /** When the stage is overdue, on this process's clock. A controller that resumes a stage gives it the whole deadline again. */
-  #dueMs = 0;
+  #dueMs: number;
+  /** The regions that confirmed the last probe. */
+  #reachable: ReadonlySet<string> | null = null;
   #shownTally = '';
   #untested: readonly string[] = [];
 
@@ -71,6 +71,7 @@ class Controller {
     this.#store = store;
     this.#start = start;
     this.#options = options;
+    this.#dueMs = this.#nowMs + start.deadlineMs;
     this.#feed = new RolloutFeed(store, new Set(start.changes.map(({ key }) => key)));
   }
 
@@ -110,6 +111,7 @@ class Controller {
     const [store, start] = [this.#store, this.#start];
     const isPastDue = this.#nowMs >= this.#dueMs;
     const reachable = await store.probe();
+    this.#reachable = reachable;
     const stored = await store.readKeys(start.changes.map(({ key }) => key));
     const records = await store.read();
     if (records.open?.id !== start.id) throw new Stop({ reason: supersededReason });
@@ -151,7 +153,7 @@ class Controller {
 
   async #select(records: RolloutRecords): Promise<void> {
     const [store, { id }] = [this.#store, this.#start];
-    for (const chunk of chunksOf(this.#unselected(records), selectionsPerTxn)) {
+    for (const chunk of store.batchesOf(this.#unselected(records))) {
       const writes = chunk.map((process) => {
         const { name = process, region = '' } = records.reports.get(process) ?? {};
         const selection: SelectionRecord = { id, stage: this.#stage.number, name: name.slice(0, 256), region };
@@ -181,7 +183,10 @@ class Controller {
     if (verdict.kind === 'failed') stopIfFailed(verdict);
     if (JSON.stringify(verdict.tally) !== this.#shownTally) this.#report('tally', verdict.tally);
     if (verdict.kind !== 'passed' && verdict.kind !== 'waiting') return 'unclear';
-    return this.#unselected(records).length > 0 ? 'unclear' : verdict.kind;
+    if (this.#unselected(records).length > 0) return 'unclear';
+    // The instances of a lost region stay pending for good. If they are tolerated, the stage need not wait for its deadline.
+    const { kind } = weighEvidence(records, { start, isOverdue: false, reachable: this.#reachable });
+    return kind === 'passed' ? kind : verdict.kind;
   }
 
   async #runGate(gate: Gate): Promise<void> {

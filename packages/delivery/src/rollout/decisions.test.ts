@@ -152,6 +152,11 @@ it('a candidate keeps bytes that are not UTF-8, and a byte-order mark', () => {
     expect(decodeValue({ key: 'k', replaces: null, ...encodeValue(bytes) })).toEqual(bytes);
 });
 
+it('a start that cannot be decoded is no open rollout, and does not break the status', () => {
+  const scene = new Scene({ changes: [{ key: 'shop/a', value: '%', encoding: 'base64', replaces: null }] });
+  expect(statusOf(scene, { regions: null, showSecrets: false }).open).toBeNull();
+});
+
 describe('the cleanup', () => {
   it('keeps the start while an instance waits for the promoted keys', () => {
     const scene = new Scene().put(keys.promotion('r1'), by).report('a', { rollout: 'r1' });

@@ -149,8 +149,14 @@ function readerOf<T>(
   };
 }
 
+const decodable: Test = (change) => {
+  const { value, encoding } = change as CandidateChange;
+  return value === null || encoding === undefined || (value.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(value));
+};
+
 export const readStart: (value: Uint8Array | null) => StartRecord | null = readerOf(
   fields({
+    changes: listOf(decodable),
     stages: listOf((stage) => amount(stage) || fields({ region: text })(stage)),
     deadlineMs: number,
     tolerate: amount,

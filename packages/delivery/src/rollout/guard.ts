@@ -1,6 +1,7 @@
 import type { Client, Response, TxnCompare } from '@skerry/client';
 import { readCurrentRollout, rolloutKeys } from '@skerry/protocol';
 import { explainForbidden, inTime } from '../store.ts';
+import { readStart } from './formats.ts';
 import { RolloutRefusal, type RolloutCallOptions } from './store.ts';
 
 /** Refuses if a rollout of the prefix is open. Returns the condition under which none has started since. */
@@ -20,7 +21,7 @@ export async function requireNoRollout(
   const id = readCurrentRollout(current.value)?.id;
   if (id !== undefined) {
     const [start, ...endings] = await Promise.all([get(keys.start(id)), get(keys.abort(id)), get(keys.promotion(id))]);
-    if (start.version !== null && endings.every(({ version }) => version === null))
+    if (readStart(start.value)?.id === id && endings.every(({ version }) => version === null))
       throw new RolloutRefusal(
         `a rollout of ${prefix} is open; finish it first with skerry rollout resume, promote or abort`,
       );

@@ -10,13 +10,14 @@ import {
 } from '@skerry/client';
 import { prefixProblem, recordKey, type RegionStatus } from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
+import { limitsOf } from '../store.ts';
 import type { StoredKeys } from './evidence.ts';
 import { controllerKeys, type ControllerKeys } from './formats.ts';
 import { RolloutRecords, type Stored } from './records.ts';
 
 export type RolloutClient = Pick<
   Client,
-  'get' | 'set' | 'list' | 'entries' | 'txn' | 'watch' | 'regions' | 'replicated' | 'runtime'
+  'get' | 'set' | 'list' | 'entries' | 'txn' | 'watch' | 'regions' | 'replicated' | 'runtime' | 'limits'
 >;
 
 /** The deadline applies to each call, not to the whole rollout. */
@@ -98,6 +99,12 @@ export class RolloutStore {
     return succeeded;
   }
 
+  /** Divides writes into transactions, and leaves room in each for the conditions of {@link stillOpen}. */
+  batchesOf<T>(items: readonly T[]): T[][] {
+    const size = Math.max(1, limitsOf(this.db).txnOperationsMax - 4);
+    return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
+  }
+
   /** The conditions under which the rollout has not ended in this region. */
   notEnded(id: string): TxnCompare[] {
     return [
@@ -157,10 +164,6 @@ export class RolloutStore {
     const detail = `while using the rollout records of ${this.prefix}`;
     return new SkerryError({ code: 'TIMEOUT', detail, ...(ticket !== undefined && { ticket }) });
   }
-}
-
-export function chunksOf<T>(items: readonly T[], size: number): T[][] {
-  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
 }
 
 /** Rejects with `ABORTED` when the signal aborts. */
