@@ -9,6 +9,11 @@ function bug(name: string, what: string, edit: PlantedBug['edits'][number]): Pla
 
 /** Bugs in staged rollouts: one for each check of the simulator's mode. */
 export const rolloutBugs: readonly PlantedBug[] = [
+  bug('rollout-ignores-selection', 'Every instance runs the candidate of the current rollout.', {
+    file: candidates,
+    find: '    this.#begin(stored);',
+    replace: '    if (this.current !== null) this.select(this.current, nowMs);\n    this.#begin(stored);',
+  }),
   bug('rollout-runs-part', 'An instance runs a candidate without its first change.', {
     file: candidates,
     find: '...(this.trial?.changes ?? [])];',

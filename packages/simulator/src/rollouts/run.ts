@@ -23,6 +23,8 @@ export class RolloutsRun {
   readonly #instances = new Map<string, Instance>();
   /** One plain reader for each region. */
   readonly #readers: Caller[] = [];
+  /** When the last paused instance continues. */
+  #awakeMs = 0;
   #problem: string | null = 'the regions did not respond';
 
   constructor(system: System, plan: RolloutsPlan, random: SeededRandom) {
@@ -90,6 +92,7 @@ export class RolloutsRun {
     const instance = randomPick(this.#random, [...this.#instances.values()]);
     const pauseMs = randomPick(this.#random, [0, 0, 0, 1_000, reportLeaseMs + 2_000]);
     system.trace.line(`fault ${instance.shape.name} ${pauseMs === 0 ? 'crashes' : `pauses for ${pauseMs} ms`}`);
+    this.#awakeMs = Math.max(this.#awakeMs, system.queue.nowMs + pauseMs);
     if (pauseMs > 0) return instance.pause(pauseMs);
     system.sometimes.saw('instance crashed');
     instance.crash();
@@ -108,6 +111,7 @@ export class RolloutsRun {
     const world = randomPick(this.#random, fleet.system.worlds);
     const { db, process } = await fleet.connect(world, this.#random);
     const operator = new Operator(fleet, world, this.#random.fork());
+    await process.sleep(this.#awakeMs - fleet.system.queue.nowMs);
     for (let looks = 0, quiet = 0; quiet < 3; looks++) {
       await process.sleep(lookEveryMs);
       const { open } = await rolloutStatus(db, prefix);
