@@ -1,5 +1,5 @@
 import type { SeededRandom } from '@skerry/base';
-import type { Client, LeaseOptions, SetOptions, WatchOptions } from '@skerry/client';
+import type { Client, Lease, LeaseOptions, SetOptions, WatchOptions } from '@skerry/client';
 import { bindConfig, ConfigError, followPrefix, type PrefixVersion, type StandardSchema } from '@skerry/config';
 import { parseRecordKey, type InstanceReport } from '@skerry/protocol';
 import type { World } from '../world.ts';
@@ -35,7 +35,7 @@ export class Instance {
   #caller: Caller | null = null;
   #isDead = false;
   #process = '';
-  #hasLostLease = false;
+  readonly #leases: Lease[] = [];
   /** Since when it runs each candidate, by rollout. */
   readonly #sinceMs = new Map<Rollout, number>();
   /** The rollouts that it has seen fail or be aborted. */
@@ -136,7 +136,7 @@ export class Instance {
     const hasRival = [...rollouts.values()].some(
       (other) => other !== rollout && other.endMs > rollout.startMs - rivalMs,
     );
-    const isDisturbed = rollout.aborts > 0 || hasRival || hasMeddled || this.#hasLostLease;
+    const isDisturbed = rollout.aborts > 0 || hasRival || hasMeddled || this.#leases.some(({ held }) => !held);
     return rollout.promotions === 0 || isDisturbed || this.#isSick || this.#condemned.has(rollout);
   }
 
@@ -174,10 +174,7 @@ export class Instance {
       },
       lease: async (ttlMs: number, options: LeaseOptions) => {
         const lease = await db.lease(ttlMs, options);
-        lease.lost.addEventListener('abort', () => {
-          this.#hasLostLease = true;
-          system.sometimes.saw('instance lost its lease');
-        });
+        if (this.#leases.push(lease) > 1) system.sometimes.saw('instance lost its lease');
         return lease;
       },
       async *watch(key: string, options: WatchOptions) {
