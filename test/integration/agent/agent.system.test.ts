@@ -81,6 +81,7 @@ test('an agent that is killed during a reload completes it after a restart, whil
   const agent = host.agent(reload, { SKERRY_ENDPOINTS: deadEndpoint });
   await agent.prints(': healthy');
   expect(host.read('loaded')).toBe('AB');
+  await agent.prints('no contact with Skerry');
   agent.signal('SIGTERM');
   expect((await agent.ended).code).toBe(0);
 });
@@ -166,6 +167,10 @@ test('an agent whose token is revoked continues with the new token in its token 
 
 test('--once exits with 2 for a version that is rejected, and with 3 if it finds none', async () => {
   const host = new Host('once/');
+  expect(await host.agent(['--once']).ended).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('no keys under once/') as string,
+  });
   await db.set('once/../main', 'A');
   expect(await host.agent(['--once']).ended).toMatchObject({
     code: 2,

@@ -10,6 +10,7 @@ import { bootstrapToken } from '../../../packages/server/src/testing/secure-regi
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import type { CommandResult } from './dev-process.ts';
 import { skerry } from './in-process.ts';
+import { rolloutKeys } from '@skerry/protocol';
 
 type Values = Readonly<Record<string, string>>;
 
@@ -133,11 +134,35 @@ test('a hotfix refuses even a forced promotion, and an abort ends the rollout', 
   const { applying, running } = await fleetOf(prefix);
   expect((await run(...applying('new', '--stages 1 --bake 30ms --hold'))).code).toBe(0);
   await db.set(`${prefix}app`, 'hotfix');
-  expect(await run('rollout', 'promote', prefix, '--force')).toMatchObject({
-    code: 2,
-    err: expect.stringContaining('was changed'),
-  });
+  for (const flags of [[], ['--force']])
+    expect(await run('rollout', 'promote', prefix, ...flags)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('was changed'),
+    });
+  expect((await run('rollout', 'status', prefix)).out).toContain(`cannot succeed: ${prefix}app was changed`);
+  expect((await run('plan', join(root, prefix), '--prefix', prefix)).err).toContain('is open');
   expect((await run('rollout', 'abort', prefix, '-m', 'incident')).code).toBe(0);
   expect((await run('rollout', 'status', prefix)).out).toMatch(/Aborted by pipeline at .+: incident/);
   await expect.poll(running).toEqual(['hotfix', 'hotfix', 'hotfix']);
+});
+
+test('the report that a restarted instance has left behind does not abort a rollout', async () => {
+  const prefix = 'shop/restarted/';
+  const { applying } = await fleetOf(prefix);
+  const { report } = rolloutKeys(prefix);
+  const [live] = (await db.list(report(''))).entries;
+  const lease = await db.lease(2_000, { key: report('old') });
+  await db.set(lease.key, JSON.stringify({ ...JSON.parse(live?.value ?? ''), process: 'old' }), { lease: lease.id });
+  lease.stop();
+  const { code, out } = await run(...applying('new', '--stages 100% --bake 30ms'));
+  expect([code, out]).toEqual([0, expect.stringContaining('stage 1 of 1: 3 of 3 instances')]);
+});
+
+test.each([
+  ['--stages 1 --bake 30', 'needs a unit'],
+  ['--stages 50%,10%', 'larger than the one before'],
+  ['--stages 2,region:north,2', 'larger than the one before'],
+])('apply %s is refused', async (flags, reason) => {
+  const result = await run('apply', root, '--prefix', 'shop/none/', ...flags.split(' '));
+  expect(result).toMatchObject({ code: 1, err: expect.stringContaining(reason) });
 });

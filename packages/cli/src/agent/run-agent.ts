@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@skerry/client';
 import {
@@ -6,6 +5,7 @@ import {
   type FollowPrefixOptions,
   type InstanceProblem,
   type PrefixFollower,
+  type PrefixVersion,
   type RolloutOptions,
 } from '@skerry/config';
 import { CliError, exitCode } from '../exit-code.ts';
@@ -26,6 +26,9 @@ export interface AgentOptions extends InstallerOptions, Omit<RolloutOptions, 'he
 }
 
 const pollMs = 50;
+/** A node's restart or an election interrupts the contact for less than this. */
+const silenceMsMax = 3_000;
+const contactCheckMs = 500;
 
 /** Runs until `signal` aborts or, with `--once`, until the directory has a version. */
 export async function runAgent(options: AgentOptions): Promise<void> {
@@ -53,14 +56,14 @@ class Agent {
   }
 
   async run(): Promise<void> {
-    const { prefix, onceTimeoutMs, signal, log } = this.#options;
+    const { prefix, onceTimeoutMs, log } = this.#options;
     const stopMetrics = await this.#serveMetrics();
     try {
       log('started', `keeping ${prefix} in ${this.#directory.path}`, { prefix, dir: this.#directory.path });
       const initial = await this.#installer.initial();
-      this.#follower = followPrefix(this.#options.connect, { ...this.#followOptions(), initial });
+      this.#follower = followPrefix(this.#options.connect, { ...this.#followOptions(initial === undefined), initial });
       if (onceTimeoutMs !== null) await this.#syncOnce(this.#follower, onceTimeoutMs);
-      else if (!signal.aborted) await once(signal, 'abort');
+      else await this.#logContact(this.#follower);
     } finally {
       stopMetrics();
       await this.#follower?.close();
@@ -68,7 +71,31 @@ class Agent {
     log('stopped', 'stopped');
   }
 
-  #followOptions(): FollowPrefixOptions {
+  /** Logs when Skerry becomes unreachable, and when it is back, until the agent stops. */
+  async #logContact(follower: PrefixFollower): Promise<void> {
+    const { signal, log } = this.#options;
+    const startMs = performance.now();
+    for (let wasLost = false; !signal.aborted;) {
+      const isLost = (follower.sinceContactMs ?? performance.now() - startMs) > silenceMsMax;
+      if (isLost && !wasLost)
+        log('problem', 'no contact with Skerry; the files stay as they are', { kind: 'unreachable' });
+      else if (wasLost && !isLost) log('connected', 'in contact with Skerry');
+      wasLost = isLost;
+      await delay(contactCheckMs, undefined, { signal }).catch(() => {});
+    }
+  }
+
+  /** A first version without files is usually a mistyped prefix, and must not let an init container pass. */
+  async #check(version: PrefixVersion, signal: AbortSignal, isFirstStart: boolean): Promise<void> {
+    const { prefix, onceTimeoutMs, log } = this.#options;
+    if (version.values.size === 0 && isFirstStart && this.#follower?.status.version == null) {
+      if (onceTimeoutMs !== null) throw new Error(`there are no keys under ${prefix}`);
+      log('problem', `there are no keys under ${prefix} yet`, { kind: 'check' });
+    }
+    await this.#installer.check(version, signal);
+  }
+
+  #followOptions(isFirstStart: boolean): FollowPrefixOptions {
     const { prefix, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
     const env = { ...this.#options.env, SKERRY_DIR: this.#directory.path };
     return {
@@ -79,12 +106,13 @@ class Agent {
       healthIntervalMs,
       healthTimeoutMs,
       healthMisses,
-      check: (version, signal) => this.#step(this.#installer.check(version, signal)),
+      check: (version, signal) => this.#step(this.#check(version, signal, isFirstStart)),
       activate: (version) => this.#step(this.#installer.activate(version)),
       keep: (version) => this.#step(this.#installer.keep(version)),
       onStatus: (status) => {
         const { version, rollout, state, reason } = status;
         if (state === 'healthy') this.#problems.clear();
+        if (version === null && reason === null) return;
         log('state', `${describeVersion(version, rollout)}: ${state}${reason === null ? '' : `: ${reason}`}`, status);
       },
       onProblem: (problem) => {

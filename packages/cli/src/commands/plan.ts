@@ -1,6 +1,6 @@
-import { DeliveryError, prepare, type Plan } from '@skerry/delivery';
+import { DeliveryError, prepare, requireNoRollout, type Plan } from '@skerry/delivery';
 import { Command } from 'commander';
-import { onLongSession, type CliContext, type Session } from '../command.ts';
+import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
 import { hasChanges, planJson, planText } from '../delivery/plan-output.ts';
 import { clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
 import { exitCode } from '../exit-code.ts';
@@ -29,15 +29,16 @@ Examples:
       const plan = await planDirectory(session, directory, flags);
       terminal.out(output === 'json' ? formatJson(planJson(plan, flags)) : planText(plan, output, flags));
       if (plan.problems.length > 0) return exitCode.refused;
-      warnIfRefused(session, plan);
+      await warnIfRefused(session, plan, flags);
       return flags.check === true && hasChanges(plan) ? exitCode.refused : exitCode.valid;
     },
   );
 }
 
-/** The plan itself shows drift, but not that the change is too large or deletes too much. */
-function warnIfRefused(session: Session, plan: Plan): void {
+/** The plan itself shows drift, but not that the change is too large, deletes too much or meets a rollout. */
+async function warnIfRefused(session: Session, plan: Plan, flags: PlanFlags): Promise<void> {
   try {
+    await requireNoRollout(clientOf(session), plan.prefix, callOptions(flags, session.terminal));
     prepare(clientOf(session), plan, { drift: 'keep' });
   } catch (error) {
     if (!(error instanceof DeliveryError)) throw error;

@@ -40,11 +40,21 @@ export function withStages(command: Command): Command {
         .argParser(parseStages)
         .conflicts(['forget', 'atomic', 'waitRegions']),
     )
-    .option('--bake <duration>', 'how long each instance must stay healthy (default: 60s)', parseDuration)
-    .option('--deadline <duration>', 'how long a stage may take (default: the bake time plus 60s)', parseDuration)
+    .option('--bake <duration>', 'how long each instance must stay healthy (default: 60s)', parseWithUnit)
+    .option('--deadline <duration>', 'how long a stage may take (default: the bake time plus 60s)', parseWithUnit)
     .addOption(gateOption())
     .option('--hold', 'stop after the last stage, and leave the promotion to skerry rollout promote')
-    .option('--tolerate <amount>', 'how many selected instances may disappear, such as 2 or 10%', parseTolerance);
+    .option(
+      '--tolerate <amount>',
+      'how many selected instances may disappear, such as 2 or 10% (rounded down)',
+      parseTolerance,
+    );
+}
+
+/** A bare number would be milliseconds, and a bake time of 30 ms proves nothing. */
+function parseWithUnit(text: string): number {
+  if (/\d\s*$/.test(text)) throw new InvalidArgumentError('It needs a unit, as in 30s or 5m.');
+  return parseDuration(text);
 }
 
 function parseStages(text: string): Stage[] {

@@ -16,7 +16,7 @@ export function shellWord(prefix: string): string {
 
 export function failureText({ name, region, reason, afterMs }: FailedInstance): string {
   const after =
-    afterMs === null
+    afterMs === null || afterMs === 0
       ? ''
       : ` after ${afterMs < 1_000 ? `${Math.round(afterMs)} ms` : `${Math.round(afterMs / 1_000)} s`}`;
   return visible(`${name}${region === null ? '' : ` (${region})`} failed${after}: ${reason}`);
@@ -27,7 +27,7 @@ export function outcomeText(outcome: RolloutOutcome): string {
   const lines: string[] = [];
   if (failure !== null) lines.push(`  ${failureText(failure)}`);
   else if (abort !== null)
-    lines.push(`  ${visible(abort.reason)}${abort.author === null ? '' : ` (${visible(abort.author)})`}`);
+    lines.push(`  reason: ${visible(abort.reason)}${abort.author === null ? '' : ` (${visible(abort.author)})`}`);
   if (state !== 'aborted' && leftOut.length > 0) lines.push(`left out as unreachable: ${namesText(leftOut)}`);
   if (untested.length > 0) lines.push(`no selected instance ran: ${namesText(untested)}`);
   return [...lines, endingText(outcome)].map((line) => `${line}\n`).join('');
@@ -51,5 +51,5 @@ function returnedText({ selected, returned }: RolloutOutcome): string {
   const [first = ''] = returned;
   if (returned.length === selected)
     return `${selected === 1 ? `${visible(first)} is` : `${selected} instances are`} back on the previous version`;
-  return `${returned.length} of ${countOf(selected, 'selected instance')} reported being back on the previous version`;
+  return `${returned.length} of ${countOf(selected, 'selected instance')} reported being back on the previous version. If the others are in a partitioned region, run skerry rollout abort there too`;
 }

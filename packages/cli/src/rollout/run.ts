@@ -24,6 +24,7 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
   const onProgress = ({ event, stage, stageCount, selected, total, healthy, gone, leftOut }: RolloutProgress): void => {
     const tally = `  ${healthy} of ${selected} healthy${gone === 0 ? '' : `, ${gone} gone`}`;
     if (event === 'tally') return spinner.show(tally);
+    if (event === 'namesakes') return print('instances share a name: waiting up to 17 s in case one was restarted');
     if (event !== 'stage') return print(event === 'gate' ? '  running the gate' : tally);
     print(`stage ${stage} of ${stageCount}: ${selected} of ${countOf(Math.max(total, selected), 'instance')}`);
     if (leftOut.length > 0) print(`  left out as unreachable: ${namesText(leftOut)}`);

@@ -8,7 +8,7 @@ export function statusText(status: RolloutStatus): string {
   const [latest] = summaries;
   const sections = [
     (open === null ? `No rollout of ${visible(prefix)} is open.\n` : '') + (latest ? headText(prefix, latest) : ''),
-    ...(open === null ? [] : [stagesText(open), changesText(open)]),
+    ...(open === null ? [] : [stagesText(open) + adviceText(status), changesText(open)]),
     instancesText(status),
     ...(summaries.length > 1 ? [summariesText(summaries.map((summary) => ({ prefix, summary })))] : []),
   ];
@@ -44,7 +44,14 @@ function headText(prefix: string, summary: RolloutSummary): string {
   return lines.map((line) => (line === null ? '' : `${line}\n`)).join('');
 }
 
-function stagesText({ stages, tally, leftOut, untested }: OpenRollout): string {
+/** Only a controller or an operator ends a rollout, so one that cannot succeed may stay open. */
+function adviceText({ prefix, open, summaries }: RolloutStatus): string {
+  const cause = open?.hotfix ?? (summaries[0]?.failure == null ? null : 'an instance has failed');
+  if (cause === null) return '';
+  return `The rollout cannot succeed: ${visible(cause)}. End it with: skerry rollout abort ${shellWord(prefix)}\n`;
+}
+
+function stagesText({ settings, stages, tally, leftOut, untested }: OpenRollout): string {
   const progress = `: ${tally.healthy} of ${tally.selected} healthy${tally.gone === 0 ? '' : `, ${tally.gone} gone`}`;
   const table = formatTable(stages, [
     { heading: 'STAGE', cell: ({ stage }) => stage },
@@ -53,7 +60,10 @@ function stagesText({ stages, tally, leftOut, untested }: OpenRollout): string {
   ]);
   const note = (label: string, names: readonly string[]): string =>
     names.length === 0 ? '' : `${label}: ${namesText(names)}\n`;
-  return table + note('Left out as unreachable', leftOut) + note('No instance runs yet', untested);
+  const times = `Bake time: ${settings.bakeMs / 1_000} s; deadline of a stage: ${settings.deadlineMs / 1_000} s\n`;
+  return (
+    table + times + note('Left out as unreachable', leftOut) + note('Changed keys that no instance runs', untested)
+  );
 }
 
 function changesText({ changes }: OpenRollout): string {

@@ -1,6 +1,6 @@
 import type { TxnAction, TxnCompare } from '@skerry/client';
 import { hashOf } from '../record.ts';
-import { obstacleReason, writeAbort, writePromotion } from './endings.ts';
+import { obstacleReason, readHotfix, writeAbort, writePromotion } from './endings.ts';
 import { weighEvidence } from './evidence.ts';
 import { readUndo, type StartRecord } from './formats.ts';
 import { conclude, requireOpen, type RolloutOutcome } from './outcome.ts';
@@ -52,6 +52,8 @@ export async function promoteRollout(
     const reachable = options.force === true ? null : await store.probe();
     const records = await store.read();
     requireNamed(records, { id: start.id });
+    const hotfix = await readHotfix(store, records);
+    if (hotfix !== null) throw new RolloutRefusal(`${hotfix}; abort the rollout`);
     const problem = reachable && evidenceProblem(records, start, reachable);
     if (problem !== null) throw new RolloutRefusal(`${problem}; resume or abort the rollout, or pass --force`);
     const result = await writePromotion(store, records, start);

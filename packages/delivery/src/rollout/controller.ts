@@ -1,16 +1,20 @@
 import { SkerryError } from '@skerry/client';
+import { reportLeaseMs } from '@skerry/protocol';
 import { obstacleReason, supersededReason, writeAbort, writePromotion, type AbortCause } from './endings.ts';
 import { findObstacle, weighEvidence, type Tally, type Verdict } from './evidence.ts';
 import { RolloutFeed } from './feed.ts';
 import type { SelectionRecord, StageRecord, StartRecord } from './formats.ts';
 import { conclude, requireOpen, type RolloutOutcome } from './outcome.ts';
 import type { RolloutRecords } from './records.ts';
-import { chooseStage, untestedKeys } from './selection.ts';
+import { chooseStage, namesakesOf, untestedKeys } from './selection.ts';
 import { RolloutRefusal, RolloutStore, sleep, type RolloutClient, type RolloutOptions } from './store.ts';
 
-/** `stage`: it has begun. `tally`: its instances have changed. `gate`: the gate is running. `passed`: the stage is complete. */
+/**
+ * `stage`: it has begun. `tally`: its instances have changed. `gate`: the gate is running. `passed`: the stage is complete.
+ * `namesakes`: instances share a name, so the next stage waits until the reports of restarted ones have expired.
+ */
 export interface RolloutProgress extends Tally {
-  readonly event: 'stage' | 'tally' | 'gate' | 'passed';
+  readonly event: 'stage' | 'tally' | 'gate' | 'passed' | 'namesakes';
   readonly stage: number;
   readonly stageCount: number;
   /** The number of instances among which the stage chose. */
@@ -43,6 +47,9 @@ export async function runRollout(db: RolloutClient, prefix: string, options: Run
   return new Controller(store, start, options).run();
 }
 
+/** A region needs a moment to expire a lease, and the others to learn of that. */
+const expiryMarginMs = 2_000;
+
 /** Ends the controller's work with an abort, unless the rollout has ended already. */
 class Stop extends Error {
   readonly abort: AbortCause;
@@ -64,6 +71,8 @@ class Controller {
   #dueMs: number;
   /** The regions that confirmed the last probe. */
   #reachable: ReadonlySet<string> | null = null;
+  /** The processes whose reports have outlasted a wait for namesakes. */
+  readonly #proven = new Set<string>();
   #shownTally = '';
   #untested: readonly string[] = [];
 
@@ -90,11 +99,16 @@ class Controller {
   async #advance(): Promise<void> {
     const { gate } = this.#options;
     let evidence = await this.#gather();
+    if (this.#stage.number === 0 && (await this.#awaitNamesakes(evidence))) evidence = await this.#gather();
     if (this.#stage.number === 0) await this.#beginNextStage(evidence);
     for (;;) {
       evidence = await this.#awaitHealthy();
+      const { number } = this.#stage;
+      if (number < this.#start.stages.length && (await this.#awaitNamesakes(evidence))) {
+        evidence = await this.#awaitHealthy();
+        if (this.#stage.number !== number) continue;
+      }
       if (gate !== undefined) {
-        const { number } = this.#stage;
         this.#report('gate', evidence.verdict.tally);
         await this.#runGate(gate);
         evidence = await this.#awaitHealthy();
@@ -124,6 +138,27 @@ class Controller {
     stopIfFailed(verdict);
     await this.#select(records);
     return { records, reachable, verdict };
+  }
+
+  /**
+   * A restarted instance has two reports until the old one expires, and selecting that one would abort the rollout. Several live processes
+   * can share a name too, so only the lease's TTL tells the cases apart. Returns false if there was nothing to wait for.
+   */
+  async #awaitNamesakes({ records, reachable, verdict }: Evidence): Promise<boolean> {
+    const unproven = namesakesOf(records).filter(
+      ({ process, region }) => reachable.has(region) && !this.#proven.has(process),
+    );
+    if (unproven.length === 0) return false;
+    this.#report('namesakes', verdict.tally);
+    for (const { process } of unproven) this.#proven.add(process);
+    const feed = this.#feed;
+    for (const dueMs = this.#nowMs + reportLeaseMs + expiryMarginMs; this.#nowMs < dueMs;) {
+      await feed.changed(Math.min(dueMs - this.#nowMs, this.#retryMs));
+      if (!feed.isLoaded) continue;
+      const hasEnded = feed.records.hasEnded(this.#start.id) || feed.records.failures(this.#start.id).length > 0;
+      if (hasEnded || !namesakesOf(feed.records).some(({ region }) => reachable.has(region))) break;
+    }
+    return true;
   }
 
   async #beginNextStage({ records, reachable }: Evidence): Promise<void> {

@@ -24,6 +24,13 @@ export function obstacleReason({ kind, key }: Obstacle): string {
     : `this region does not have the version of ${what} that the rollout replaces`;
 }
 
+/** Why the rollout can never be promoted, because one of its keys was written meanwhile; null if none was. */
+export async function readHotfix(store: RolloutStore, records: RolloutRecords): Promise<string | null> {
+  const { open } = records;
+  const obstacle = open && findObstacle(records, open, await store.readKeys(open.changes.map(({ key }) => key)));
+  return obstacle?.kind === 'hotfix' ? obstacleReason(obstacle) : null;
+}
+
 /** Applies the candidate atomically. `changed` means that a condition failed, and that the caller must look again. */
 export async function writePromotion(
   store: RolloutStore,

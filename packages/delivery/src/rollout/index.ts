@@ -2,6 +2,7 @@ export { abortRollout, promoteRollout, undoRollout, type CommandOptions, type Un
 export { runRollout, type Gate, type RolloutProgress, type RunOptions } from './controller.ts';
 export type { Tally } from './evidence.ts';
 export type { FailedInstance } from './formats.ts';
+export { requireNoRollout } from './guard.ts';
 export type { RolloutOutcome } from './outcome.ts';
 export { followRolloutStatus, rolloutPrefixes, rolloutStatus, type StatusOptions } from './read-status.ts';
 export * from './settings.ts';

@@ -1,5 +1,6 @@
 import { SkerryError, type Page } from '@skerry/client';
 import { parseRecordKey, recordKey, recordsUnder } from '@skerry/protocol';
+import { readHotfix } from './endings.ts';
 import { RolloutFeed } from './feed.ts';
 import { statusOf, type RolloutStatus } from './status.ts';
 import { RolloutStore, type RolloutCallOptions, type RolloutClient } from './store.ts';
@@ -20,7 +21,8 @@ export async function rolloutStatus(
 ): Promise<RolloutStatus> {
   const store = new RolloutStore(db, prefix, options);
   const [records, regions] = await Promise.all([store.read(), store.regions()]);
-  return statusOf(records, { regions, showSecrets: options.showSecrets === true });
+  const hotfix = await readHotfix(store, records);
+  return statusOf(records, { regions, hotfix, showSecrets: options.showSecrets === true });
 }
 
 /** Yields the status when it changes, at most ten times a second, and every two seconds. It rejects with `ABORTED` when the signal aborts. */
@@ -34,12 +36,18 @@ export async function* followRolloutStatus(
   await store.get(store.keys.current);
   let [regions, regionsMs] = [await store.regions(), db.runtime.nowMs()];
   const feed = new RolloutFeed(store);
+  let hotfix: { readonly id: string | undefined; readonly reason: string | null } | null = null;
   try {
     for (;;) {
       await feed.changed(linksEveryMs);
-      if (db.runtime.nowMs() - regionsMs >= linksEveryMs)
+      if (db.runtime.nowMs() - regionsMs >= linksEveryMs) {
         [regions, regionsMs] = [await store.regions(), db.runtime.nowMs()];
-      if (feed.isLoaded) yield statusOf(feed.records, { regions, showSecrets: options.showSecrets === true });
+        hotfix = null;
+      }
+      const id = feed.records.open?.id;
+      if (hotfix === null || hotfix.id !== id) hotfix = { id, reason: await readHotfix(store, feed.records) };
+      const showSecrets = options.showSecrets === true;
+      if (feed.isLoaded) yield statusOf(feed.records, { regions, hotfix: hotfix.reason, showSecrets });
     }
   } finally {
     feed.close();

@@ -41,6 +41,14 @@ export function chooseStage(records: RolloutRecords, { start, number, reachable 
   return `stage ${number} selects nobody: no healthy instance of ${records.prefix} ${where} reads a changed key${unreachable}`;
 }
 
+/** The instances that share their name and region with another one. */
+export function namesakesOf({ reports }: RolloutRecords): InstanceReport[] {
+  const labelOf = ({ name, region }: InstanceReport): string => JSON.stringify([name, region]);
+  const counts = new Map<string, number>();
+  for (const report of reports.values()) counts.set(labelOf(report), (counts.get(labelOf(report)) ?? 0) + 1);
+  return [...reports.values()].filter((report) => counts.get(labelOf(report)) !== 1);
+}
+
 export function unreachableProblem(number: number, region: string): string {
   return `stage ${number} names the region ${region}, which is unknown or unreachable`;
 }

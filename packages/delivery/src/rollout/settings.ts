@@ -53,6 +53,10 @@ export function amountOf(amount: Amount, total: number, round: (share: number) =
 export function settingsProblem({ stages, bakeMs, deadlineMs }: RolloutSettings): string | null {
   if (stages.length === 0 || stages.length > stagesMax)
     return `a rollout has 1 to ${stagesMax} stages, not ${stages.length}`;
+  const counts = stages.flatMap((stage) => ('count' in stage ? [stage.count] : []));
+  const percents = stages.flatMap((stage) => ('percent' in stage ? [stage.percent] : []));
+  if ([counts, percents].some((all) => all.some((amount, at) => amount <= (all[at - 1] ?? 0))))
+    return 'each count or percentage is a total, so it must be larger than the one before, as in 1,25%,100%';
   return deadlineMs > bakeMs
     ? null
     : `the deadline (${deadlineMs} ms) must be longer than the bake time (${bakeMs} ms)`;

@@ -56,6 +56,8 @@ export interface OpenRollout {
   readonly leftOut: readonly string[];
   /** The changed keys that no instance with the candidate reads. */
   readonly untested: readonly string[];
+  /** Why a write of one of its keys keeps the rollout from being promoted, or null. */
+  readonly hotfix: string | null;
 }
 
 /** The instances of a region that run the same version in the same state. */
@@ -86,14 +88,15 @@ export interface RolloutStatus {
 export interface StatusInput {
   readonly regions: readonly RegionStatus[] | null;
   readonly showSecrets: boolean;
+  readonly hotfix?: string | null;
 }
 
-export function statusOf(records: RolloutRecords, { regions, showSecrets }: StatusInput): RolloutStatus {
+export function statusOf(records: RolloutRecords, { regions, showSecrets, hotfix = null }: StatusInput): RolloutStatus {
   const { prefix, open, currentId } = records;
   const ids = new Set([...(currentId === null ? [] : [currentId]), ...records.summaryIds]);
   return {
     prefix,
-    open: open && openOf(records, open, showSecrets),
+    open: open && { ...openOf(records, open, showSecrets), hotfix },
     summaries: [...ids].flatMap((id) => summaryOf(records, id) ?? []).slice(0, summariesMax),
     regions: regionsOf(records, regions),
   };
@@ -130,7 +133,7 @@ function stateOf(records: RolloutRecords, id: string): RolloutState {
   return stored.has(keys.held(id)) ? 'held' : 'running';
 }
 
-function openOf(records: RolloutRecords, start: StartRecord, showSecrets: boolean): OpenRollout {
+function openOf(records: RolloutRecords, start: StartRecord, showSecrets: boolean): Omit<OpenRollout, 'hotfix'> {
   const { id, stages, bakeMs, deadlineMs, tolerate, hasGate, hold } = start;
   const last = records.lastStage(start);
   const running = stateOf(records, id) === 'held' ? Infinity : (last?.number ?? 0);
