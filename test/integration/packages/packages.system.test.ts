@@ -6,6 +6,7 @@ import { freeBasePort } from '../../lib/ports.ts';
 import { openPage } from '../console/browser.ts';
 import { printed, program } from './first-program.ts';
 import { Project, repository, tsc, vite } from './project.ts';
+import { expectRolloutStory } from './rollout-story.ts';
 
 const basePort = await freeBasePort();
 const endpoint = `ws://127.0.0.1:${basePort + 110}`;
@@ -44,7 +45,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     const files = tarballsIn(tarballs);
     expect(files).toHaveLength(5);
     await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...files);
-    const dev = project.start(project.bin('skerry'), 'dev', '--nodes', '1,1', '--base-port', String(basePort));
+    const dev = project.start(project.bin('skerry'), 'dev', '--nodes', '1,1,1', '--base-port', String(basePort));
     await new Promise<void>((resolve, reject) => {
       dev.stdout?.on('data', (data: Buffer) => {
         if (data.toString().includes('Ready')) resolve();
@@ -87,6 +88,12 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     await project.run(project.bin('skerry'), 'upgrade', 'finalize');
     expect(await project.run(process.execPath, 'apply.mjs')).toContain('create shop/prod/app.yaml\n');
     expect(await project.run(project.bin('skerry'), 'plan', 'config', '--prefix', 'shop/')).toContain('3 unchanged');
+  });
+
+  test('the rollout example promotes its good change and stops its bad one, as the README shows', async () => {
+    cpSync(join(repository, 'examples', 'rollout'), join(project.folder, 'rollout'), { recursive: true });
+    expectRolloutStory(await project.run(process.execPath, 'rollout/demo.mjs', endpoint));
+    expect(await project.run(project.bin('skerry'), 'kv', 'get', 'demo/app.json')).toContain('"timeoutMs": 3000');
   });
 
   test.each(['nodenext', 'bundler'])(
