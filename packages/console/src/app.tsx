@@ -14,6 +14,7 @@ import { KeysView } from './views/keys.tsx';
 import { MapView } from './views/map.tsx';
 import { NodePage } from './views/node.tsx';
 import type { ViewProps } from './views/props.ts';
+import { RolloutsView } from './views/rollouts.tsx';
 import { SchemasView } from './views/schemas.tsx';
 import { TrafficView } from './views/traffic.tsx';
 import { TryView } from './views/try.tsx';
@@ -34,6 +35,7 @@ const allViews: readonly View[] = [
   { name: 'events', title: 'Events', component: EventsView },
   { name: 'keys', title: 'Keys', component: KeysView },
   { name: 'changes', title: 'Changes', component: ChangesView },
+  { name: 'rollouts', title: 'Rollouts', component: RolloutsView },
   { name: 'schemas', title: 'Schemas', component: SchemasView },
   { name: 'conflicts', title: 'Conflicts', component: ConflictsView },
   { name: 'traffic', title: 'Traffic', component: TrafficView },

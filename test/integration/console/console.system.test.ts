@@ -1,11 +1,13 @@
 import { connect, type Client } from '@skerry/client';
+import { runRollout } from '@skerry/delivery';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from '../cli/dev-process.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
+import { failureReason, settingsOf, startFleet } from './fleet.ts';
 import { fill, nasty, setSchema } from './keys.ts';
 
 const basePort = await freeBasePort();
@@ -63,6 +65,53 @@ describe.skipIf(chromiumPath === null)(
       await page.getByRole('list', { name: 'Summary' }).getByText('5 of 5').waitFor();
       await inspect(page, 'map');
       await takeScreenshot(page, 'map');
+    });
+
+    test('a good rollout is followed live and promoted, and a failed one shows its reason as text', async () => {
+      await view('Rollouts');
+      await page.getByText('Start a rollout: skerry apply').waitFor();
+      const third = await connect({ endpoints: [clientUrl(3, 1)], region: 'region-3' });
+      onTestFinished(() => third.close());
+      const fleet = await startFleet([db, other, third], 'web/');
+      await page.reload();
+      await page.getByRole('link', { name: 'web/' }).click();
+      await page.getByRole('group', { name: 'region-3' }).getByText('3 healthy on stored values').waitFor();
+      const stages = [{ count: 1 }, { percent: 50 }, { percent: 100 }];
+      const steps = page.getByRole('list', { name: 'Stages' }).locator('.hint');
+      const promote = async (): Promise<void> => {
+        await page.getByRole('button', { name: 'Promote…' }).press('Enter');
+        for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+      };
+      await fleet.start(settingsOf('green'), { message: 'Move to the green upstream', stages });
+      await promote();
+      await page.getByText('was not promoted: the rollout is in stage 0 of 3').waitFor();
+      await page.getByRole('button', { name: 'Abort…' }).press('Enter');
+      await page.keyboard.press('Escape');
+      await runRollout(db, 'web/');
+      await page.getByText('waits for an operator').waitFor();
+      const passed = [1, 5, 9].map((count) => `passed with ${count} of 9`);
+      expect(await steps.allTextContents()).toEqual([...passed, 'waits for an operator']);
+      await page.getByRole('group', { name: 'region-2' }).getByText('3 healthy on the candidate').waitFor();
+      const diff = page.getByLabel('Diff of web/app').locator('del, ins');
+      await diff.first().waitFor();
+      expect(await diff.allTextContents()).toEqual(['upstream: blue', 'upstream: green']);
+      await inspect(page, 'rollout');
+      await promote();
+      await page.getByText('stored for all readers').waitFor();
+      expect((await db.get('web/app')).value).toBe(settingsOf('green'));
+      await expect.poll(() => page.getByText('3 healthy on stored values').count(), { timeout: 15_000 }).toBe(3);
+
+      await fleet.start(settingsOf('broken'), { message: 'Try the new upstream', stages });
+      await diff.getByText('broken').waitFor();
+      const { failure } = await runRollout(db, 'web/');
+      await page.getByRole('status').getByText('aborted in stage 1 of 3').waitFor();
+      const alert = (await page.getByRole('alert').textContent()) ?? '';
+      expect(alert.split(/ failed after .*?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
+      expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
+      await page.getByRole('row', { name: 'green upstream promoted' }).waitFor();
+      expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
+      await inspect(page, 'failed rollout');
+      await db.delete('web/app');
     });
 
     test('keys are found in the tree by keyboard, and one is edited', async () => {
@@ -358,6 +407,18 @@ describe.skipIf(chromiumPath === null)(
         await plain.close();
         await node.stop();
       }
+    });
+
+    test('a cluster that is not finalized says how to enable rollouts', async () => {
+      const node = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
+      onTestFinished(() => node.stop());
+      const { page: old } = await openPage(browser, `${node.server.adminUrl}/#/rollouts/web%2F`);
+      await old.getByText('skerry upgrade finalize').waitFor();
+      await old.getByRole('link', { name: 'All prefixes' }).click();
+      await old.getByRole('heading', { name: 'Rollouts', exact: true }).waitFor();
+      await old.getByText('skerry upgrade finalize').waitFor();
+      expect(await old.getByRole('alert').count()).toBe(0);
+      await old.close();
     });
 
     test('where access rules are on, the console asks for a token', async () => {

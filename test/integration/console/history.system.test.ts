@@ -1,11 +1,13 @@
 import { connect, type Client } from '@skerry/client';
-import { recordKey, type HttpSchemaBody } from '@skerry/protocol';
+import { runRollout } from '@skerry/delivery';
+import { recordKey, rolloutKeys, type HttpSchemaBody } from '@skerry/protocol';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from '../cli/dev-process.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
+import { settingsOf, startFleet } from './fleet.ts';
 import { setSchema } from './keys.ts';
 
 const bootstrapToken = 'a-token-that-is-long-enough-for-everybody';
@@ -275,6 +277,55 @@ describe.skipIf(chromiumPath === null)(
       await dev.skerry('history', 'disable', '--yes');
       await page.reload();
       await page.getByText('History is off in region-1').waitFor();
+    });
+
+    const signIn = async (token: string): Promise<void> => {
+      await page.evaluate((text) => sessionStorage.setItem('skerry-access-token', text), token);
+      await page.reload();
+    };
+
+    test('a rollout hides its secrets, and only a token with write aborts it', async () => {
+      await addSchema('vault', { keys: ['vault/**'], format: 'text', secret: true });
+      const fleet = await startFleet([root], 'vault/');
+      await fleet.start('swordfish', { message: 'rotate', stages: [{ count: 1 }] });
+      await runRollout(root, 'vault/');
+      await dev.skerry('access', 'role', 'set', 'viewer', '--allow', 'read:vault/');
+      await open('rollouts', 'vault/');
+      await signIn((await dev.skerry('access', 'token', 'create', 'bob', '--role', 'viewer')).out.trim());
+      const wasShown = await watchFor(page, 'swordfish');
+      for (const name of ['Promote…', 'Promote']) await button(name).click();
+      await page.getByText('not promoted, because your token needs "write"').waitFor();
+      for (const name of ['Abort…', 'Abort']) await button(name).click();
+      await page.getByText('not aborted, because your token needs "write"').waitFor();
+      expect(await wasShown()).toBe(false);
+      await button('Show secret value').click();
+      await page.getByLabel('Diff of vault/app').getByText('swordfish').waitFor();
+
+      await signIn(bootstrapToken);
+      await button('Abort…').click();
+      await page.getByLabel('Reason').fill('wrong password');
+      await page.keyboard.press('Enter');
+      await page.getByText(/^Aborted by \S+ at .*: wrong password/).waitFor();
+      await expect.poll(() => fleet.running(), { timeout: 15_000 }).toEqual([settingsOf('blue')]);
+    });
+
+    test('2,000 instances take few elements, and the one that is unhealthy comes first', async () => {
+      const writes = Array.from({ length: 2_000 }, (_, i) => {
+        const health =
+          i === 1_999 ? { state: 'unhealthy', reason: '<b>disk\u202e full' } : { state: 'healthy', reason: null };
+        const report = { name: `web-${i}`, process: `${i}`, region: 'region-1', reads: [], rollout: null, ...health };
+        return {
+          set: rolloutKeys('large/').report(`${i}`),
+          value: JSON.stringify({ ...report, version: `v${i % 20}` }),
+        };
+      });
+      await open('rollouts', 'large/');
+      await page.getByText('No instance is registered').waitFor();
+      for (let at = 0; at < writes.length; at += 250) await root.txn({ then: writes.slice(at, at + 250) });
+      await page.getByRole('heading', { name: '2,000 instances', exact: true }).waitFor();
+      expect(await page.locator('.fleet li').first().textContent()).toBe('web-1999: <b>diskU+202E full');
+      expect(await page.locator('main *').count()).toBeLessThan(400);
+      expect(problems).toEqual([]);
     });
   },
 );

@@ -65,7 +65,10 @@ export class Nodes {
   }
 
   /** Reads a route of the client API that the admin port serves too. With `tlsClients`, only the client port serves it. */
-  async readClientApi<T>(node: NodeFact, path: string): Promise<T> {
+  async readClientApi<T>(path: string): Promise<T> {
+    const { nodes, guide } = this.cluster.value;
+    const node = nodes.find(({ id }) => id === guide);
+    if (node === undefined) throw new Error('no node is reachable');
     const init = { signal: AbortSignal.timeout(clientApiTimeoutMs) };
     const response = await access.request(new URL(path, this.adminAddress(node)), init);
     if (response.status !== 404 || !node.clientUrl.startsWith('wss:')) return resultOf(response);

@@ -25,11 +25,11 @@ export interface ViolationPage {
 }
 
 export async function listSchemas(nodes: Nodes): Promise<readonly SchemaSummary[]> {
-  return (await read<{ readonly schemas: readonly SchemaSummary[] }>(nodes, 'v1/schemas')).schemas;
+  return (await nodes.readClientApi<{ readonly schemas: readonly SchemaSummary[] }>('v1/schemas')).schemas;
 }
 
 export function readSchema(nodes: Nodes, name: string): Promise<Schema> {
-  return read(nodes, `v1/schemas/${encodeURIComponent(name)}`);
+  return nodes.readClientApi(`v1/schemas/${encodeURIComponent(name)}`);
 }
 
 /** Checks one page of stored values against a schema, or against all if `schema` is empty. It needs no quorum. */
@@ -37,12 +37,5 @@ export function readViolations(nodes: Nodes, schema: string, after: string): Pro
   const query = Object.entries({ schema, after, consistent: 'false' })
     .filter(([, value]) => value !== '')
     .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
-  return read(nodes, `v1/violations?${query.join('&')}`);
-}
-
-async function read<T>(nodes: Nodes, path: string): Promise<T> {
-  const cluster = nodes.cluster.value;
-  const node = cluster.nodes.find(({ id }) => id === cluster.guide);
-  if (node === undefined) throw new Error('no node is reachable');
-  return nodes.readClientApi(node, path);
+  return nodes.readClientApi(`v1/violations?${query.join('&')}`);
 }

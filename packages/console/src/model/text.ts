@@ -26,6 +26,8 @@ export function bytesText(bytes: number): string {
 /** Includes the date unless it is today. */
 export function timeText(wallMs: number): string {
   const at = new Date(wallMs);
+  // Clients write the times in rollout and apply records, and formatting an invalid date throws.
+  if (Number.isNaN(at.getTime())) return 'an unknown time';
   return (at.toDateString() === new Date().toDateString() ? time : date).format(at);
 }
 

@@ -36,7 +36,7 @@ const relayedPaths =
   /^\/(status|admin\/upgrade|admin\/backup(\/cut|\/restore)?|admin\/regions(\/[\w.-]+\/leased-keys)?)$/;
 
 /** The routes of the client API that the console reads on the admin port. */
-const consolePaths = /^\/v1\/(schemas(\/[^/]+)?|violations)$/;
+const consolePaths = /^\/v1\/(schemas(\/[^/]+)?|violations|access\/self)$/;
 
 interface Target {
   readonly region: string;

@@ -1,0 +1,26 @@
+import type { JSX } from 'preact';
+
+export function HowToStart({ title }: { readonly title: string }): JSX.Element {
+  return (
+    <section class="card">
+      <h2>{title}</h2>
+      <ol>
+        <li>
+          Register instances with <code>skerry agent</code>, or with the option <code>rollout</code> of{' '}
+          <code>bindConfig</code>.
+        </li>
+        <li>
+          Start a rollout: <code>skerry apply DIRECTORY --prefix PREFIX --stages 1,25%,100%</code>
+        </li>
+      </ol>
+    </section>
+  );
+}
+
+export function NotFinalized(): JSX.Element {
+  return (
+    <p class="card">
+      Rollouts need a finalized cluster. When every node runs this release, run: <code>skerry upgrade finalize</code>
+    </p>
+  );
+}
