@@ -37,7 +37,7 @@ const parts = {
     run: runFiles,
   },
   fleet: {
-    summary: '10,000 instances that join a region and lose its leader, with the time limits',
+    summary: '10,000 instances that join a region and lose its leader, with the time limits; a rollout to 2,000',
     directory: 'test/integration/fleet/',
     run: runFiles,
   },

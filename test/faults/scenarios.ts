@@ -51,6 +51,7 @@ import { regionSteady } from './region-steady.ts';
 import { regionStop } from './region-stop.ts';
 import { restartSize } from './restart-size.ts';
 import { rollingRestart } from './rolling-restart.ts';
+import { rolloutFleet } from './rollout-fleet/scenario.ts';
 import { slowLine } from './slow-line.ts';
 import { slowDisks } from './slow-disks.ts';
 import { split } from './split.ts';
@@ -85,6 +86,7 @@ export const scenarios: readonly Scenario[] = [
   corrupt,
   manySockets,
   fleet,
+  rolloutFleet,
   loudClient,
   overload,
   httpClients,

@@ -1,9 +1,14 @@
 import { expect, test } from 'vitest';
 import { fleet } from '../../faults/fleet/scenario.ts';
 import { tooSlow } from '../../faults/lib/scenario.ts';
+import { rolloutFleet } from '../../faults/rollout-fleet/scenario.ts';
 import { runShort } from '../faults/run-check.ts';
 
 // No other test runs beside this file, so it also checks latencies and elections.
 test.for(['native', 'etcd', 'consul'])('a region serves a fleet of %s clients', async (only, context) => {
   expect(tooSlow(await runShort(context, fleet, { trials: fleet.trials, only }))).toEqual([]);
+});
+
+test('the cost of a rollout grows no faster than its fleet, and idle instances only renew', async (context) => {
+  await runShort(context, rolloutFleet, { trials: rolloutFleet.trials });
 });

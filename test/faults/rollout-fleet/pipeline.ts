@@ -1,0 +1,44 @@
+import { execFile } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { besideSources } from '../lib/beside-sources.ts';
+import { skerryBin } from '../lib/region-node.ts';
+import type { Region } from '../lib/region.ts';
+
+export const prefix = 'fleet/';
+export const bootstrapToken = 'the-bootstrap-token-of-this-scenario';
+export const hungMs = 120_000;
+const fileCount = 10;
+const fileBytes = 256;
+
+export interface Applied {
+  /** Null without `--stages`. */
+  readonly rollout: { readonly state: string; readonly selected: number } | null;
+  /** Between the command and the nodes. */
+  readonly bytes: number;
+}
+
+/** Runs `skerry apply` in a process of its own. Only the file `release` differs between releases. */
+export async function applyRelease(region: Region, release: string, flags: readonly string[] = []): Promise<Applied> {
+  const directory = join(region.folder, 'config');
+  const trafficFile = join(region.folder, 'traffic');
+  mkdirSync(directory, { recursive: true });
+  for (let index = 1; index < fileCount; index++) writeFileSync(join(directory, `${index}`), 'x'.repeat(fileBytes));
+  writeFileSync(join(directory, 'release'), release);
+  const env = {
+    ...process.env,
+    SKERRY_ENDPOINTS: region.nodes.map(({ clientUrl }) => clientUrl).join(),
+    SKERRY_ACCESS_TOKEN: bootstrapToken,
+    TRAFFIC_FILE: trafficFile,
+  };
+  const node = ['--import', besideSources('../rollout-fleet/traffic.mjs')];
+  const args = [...node, skerryBin, 'apply', directory, '--prefix', prefix, '-o', 'json', ...flags];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env, timeout: hungMs }).catch(
+    (error: Error & { readonly stdout: string }) => {
+      throw new Error(`${error.message}${error.stdout.slice(-1_000)}`);
+    },
+  );
+  const { rollout = null } = JSON.parse(stdout) as Partial<Applied>;
+  return { rollout, bytes: Number(readFileSync(trafficFile, 'utf8')) };
+}
