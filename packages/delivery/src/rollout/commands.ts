@@ -37,7 +37,7 @@ export async function abortRollout(
     stage: records.lastStage(start)?.number ?? 0,
     ...(verdict.kind === 'failed' && { instance: verdict.instance }),
   });
-  return conclude(store, start, []);
+  return conclude(store, start);
 }
 
 /** Promotes the open rollout if its last stage passes now. `force` skips that check, but never erases a hotfix. */
@@ -57,7 +57,7 @@ export async function promoteRollout(
     const problem = reachable && evidenceProblem(records, start, reachable);
     if (problem !== null) throw new RolloutRefusal(`${problem}; resume or abort the rollout, or pass --force`);
     const result = await writePromotion(store, records, start);
-    if (result === 'promoted') return conclude(store, start, untestedKeys(records, start));
+    if (result === 'promoted') return conclude(store, start, { untested: untestedKeys(records, start) });
     if (result !== 'changed') throw new RolloutRefusal(obstacleReason(result));
   }
 }

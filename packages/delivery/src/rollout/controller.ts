@@ -86,14 +86,14 @@ class Controller {
 
   async run(): Promise<RolloutOutcome> {
     try {
-      await this.#advance();
-    } catch (error) {
-      if (!(error instanceof Stop)) throw error;
-      await writeAbort(this.#store, this.#start.id, { ...error.abort, stage: this.#stage.number });
+      await this.#advance().catch((error: unknown) => {
+        if (!(error instanceof Stop)) throw error;
+        return writeAbort(this.#store, this.#start.id, { ...error.abort, stage: this.#stage.number });
+      });
+      return await conclude(this.#store, this.#start, { untested: this.#untested, followed: this.#feed.records });
     } finally {
       this.#feed.close();
     }
-    return conclude(this.#store, this.#start, this.#untested);
   }
 
   async #advance(): Promise<void> {

@@ -18,6 +18,12 @@ export interface RolloutOutcome extends RolloutSummary {
   readonly untested: readonly string[];
 }
 
+interface Ending {
+  readonly untested?: readonly string[];
+  /** Records that a feed keeps up to date. They say when a read of the whole fleet's reports is worth repeating. */
+  readonly followed?: RolloutRecords;
+}
+
 const settleChecks = 10;
 
 export function requireOpen(records: RolloutRecords): StartRecord {
@@ -32,18 +38,19 @@ export function requireOpen(records: RolloutRecords): StartRecord {
 export async function conclude(
   store: RolloutStore,
   start: StartRecord,
-  untested: readonly string[],
+  { untested = [], followed }: Ending = {},
 ): Promise<RolloutOutcome> {
   const { id } = start;
   let records = await store.read();
   const selected = records.selected(start);
   const leftOut = new Set(start.stages.flatMap((_, index) => records.stage(id, index + 1)?.leftOut ?? []));
-  const isRunning = (process: string): boolean => records.reports.get(process)?.rollout === id;
+  const isRunningIn = (known: RolloutRecords): boolean =>
+    [...selected].some((process) => known.reports.get(process)?.rollout === id);
   if (records.open?.id !== id) {
     try {
-      for (let check = 0; check < settleChecks && [...selected].some(isRunning); check++) {
+      for (let check = 1; check <= settleChecks && isRunningIn(records); check++) {
         await sleep(store.db, store.confirmMs / 25, store.options.signal);
-        records = await store.read();
+        if (followed === undefined || !isRunningIn(followed) || check === settleChecks) records = await store.read();
       }
       await cleanUp(store);
     } catch (error) {
