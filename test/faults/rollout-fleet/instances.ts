@@ -72,6 +72,13 @@ export class Instances {
     }
   }
 
+  /** Selections outlast a rollout. They would add to the cost of the next one, but only for the instances that had one. */
+  async deleteSelections(): Promise<void> {
+    const keys: string[] = [];
+    for await (const { key } of this.#admin.entries(rolloutKeys(prefix).selection(''))) keys.push(key);
+    await inParallel({ count: keys.length, open: joiningAtOnce }, (index) => this.#admin.delete(keys[index] as string));
+  }
+
   async close(): Promise<void> {
     await Promise.all(this.#all.map(({ config }) => config.close()));
   }

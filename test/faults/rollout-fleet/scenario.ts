@@ -18,7 +18,7 @@ interface Setup {
   readonly traffic: ReturnType<typeof countTraffic>;
 }
 
-/** From the start of `skerry apply` to its exit, which follows the promotion and the cleanup. */
+/** From the start of `skerry apply` until every instance has reported the promoted version. `ms` ends with the command. */
 interface Cost {
   readonly count: number;
   readonly ms: number;
@@ -88,9 +88,11 @@ async function compareSizes(setup: Setup, { trials, say }: ScenarioContext): Pro
 
 async function rollOut({ region, instances, traffic }: Setup, release: string): Promise<Cost> {
   const { count } = instances;
+  await instances.deleteSelections();
   const cpuMs = (): number => region.nodes.reduce((sum, { pid }) => sum + processorMs(pid), 0);
   const before = { cpuMs: cpuMs(), bytes: traffic.bytes(), connections: traffic.connections() };
   const { value: applied, ms } = await timed(() => applyRelease(region, release, stageFlags));
+  await instances.settled();
   const cost: Cost = {
     count,
     ms,
@@ -103,7 +105,6 @@ async function rollOut({ region, instances, traffic }: Setup, release: string): 
     throw new Error(`the rollout to ${count} instances ended as ${JSON.stringify(applied.rollout)}`);
   if (!(cost.instanceBytes > 0 && cost.controllerBytes > 0))
     throw new Error(`some traffic was not counted: ${JSON.stringify(cost)}`);
-  await instances.settled();
   instances.checkChanges(release);
   return cost;
 }
