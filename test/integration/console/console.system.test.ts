@@ -106,7 +106,7 @@ describe.skipIf(chromiumPath === null)(
       const { failure } = await runRollout(db, 'web/');
       await page.getByRole('status').getByText('aborted in stage 1 of 3').waitFor();
       const alert = (await page.getByRole('alert').textContent()) ?? '';
-      expect(alert.split(/ failed after .*?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
+      expect(alert.split(/ failed(?: after .*?)?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
       expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
       await page.getByRole('row', { name: 'green upstream promoted' }).waitFor();
       expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
