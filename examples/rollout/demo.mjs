@@ -69,7 +69,7 @@ async function abortOpenRollout() {
   const { open } = await rolloutStatus(db, 'demo/');
   if (open === null) return;
   await abortRollout(db, 'demo/', { reason: 'the example was interrupted' });
-  console.log('Aborted the unfinished rollout.');
+  console.log('Aborted the unfinished rollout, so there is nothing to resume.');
 }
 
 async function startServices() {

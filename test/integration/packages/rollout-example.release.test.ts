@@ -41,7 +41,7 @@ test('the rollout example cleans up after Ctrl-C, and runs again after it was ki
   await dev.ready();
 
   const interrupted = await runExample(basePort, 'SIGINT');
-  expect(interrupted).toMatchObject({ code: 130, out: expect.stringMatching(/Aborted the unfinished rollout\.\n$/) });
+  expect(interrupted).toMatchObject({ code: 130, out: expect.stringMatching(/Aborted the unfinished rollout, .+\n$/) });
 
   const killed = await runExample(basePort, 'SIGKILL');
   expect(killed).toMatchObject({ code: null, out: expect.not.stringContaining('Aborted') });

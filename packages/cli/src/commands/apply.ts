@@ -4,7 +4,14 @@ import { complaint } from '../answers.ts';
 import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { planJson, planText } from '../delivery/plan-output.ts';
-import { asCliError, clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
+import {
+  asCliError,
+  clientOf,
+  planDirectory,
+  throwAsCliError,
+  withPlanFlags,
+  type PlanFlags,
+} from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { countOf, Spinner } from '../files/report.ts';
@@ -136,9 +143,7 @@ async function forgetPrefix(session: Session, flags: ApplyFlags): Promise<ExitCo
   const { terminal, output } = session;
   const prefix = visible(flags.prefix);
   if (flags.yes !== true) await confirm(terminal, `Drop the apply record of ${prefix}? Its keys stay.`);
-  const response = await forget(clientOf(session), flags.prefix, callOptions(flags, terminal)).catch((error: unknown) =>
-    Promise.reject(asCliError(error)),
-  );
+  const response = await forget(clientOf(session), flags.prefix, callOptions(flags, terminal)).catch(throwAsCliError);
   if (response === null) throw new CliError(`${prefix} has no apply record`, exitCode.refused);
   const failed = complaint(response);
   if (output === 'json') terminal.out(formatJson(response));

@@ -17,7 +17,7 @@ import {
   type DeadlineFlags,
   type Session,
 } from '../command.ts';
-import { asCliError, clientOf } from '../delivery/planning.ts';
+import { throwAsCliError, clientOf } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
 import { countOf } from '../files/report.ts';
@@ -60,7 +60,7 @@ Examples:
     return onLongSession<RolloutFlags>(context, command, async (session, flags, [prefix = '']) => {
       const author = name === 'ls' || name === 'status' ? null : await tokenName(session, context);
       const options = { ...callOptions(flags, session.terminal), author, skipSchema: flags.skipSchema };
-      return body(session, { prefix, flags, options }).catch((error: unknown) => Promise.reject(asCliError(error)));
+      return body(session, { prefix, flags, options }).catch(throwAsCliError);
     });
   };
   add('ls', 'list the prefixes that have rollouts or instances, each with its latest rollout', list);

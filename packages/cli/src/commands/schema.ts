@@ -69,7 +69,7 @@ function setCommand(context: CliContext): Command {
     .requiredOption(
       '--keys <pattern>',
       'keys to validate, in quotes: * matches within one segment, and ** matches anything; repeatable',
-      (pattern: string, before: readonly string[] = []) => [...before, pattern],
+      (pattern: string, before: readonly string[] | undefined) => [...(before ?? []), pattern],
     )
     .addOption(
       new Option('--format <format>', "format of the values (default: the key's extension, otherwise json)").choices(

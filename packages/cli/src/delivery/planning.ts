@@ -96,3 +96,7 @@ export function asCliError(error: unknown): unknown {
   if (details.length > lines.length) lines.push(`and ${details.length - lines.length} more`);
   return new CliError([`refused: ${visible(message)}. Nothing was changed`, ...lines].join('\n  '), exitCode.refused);
 }
+
+export function throwAsCliError(error: unknown): never {
+  throw asCliError(error);
+}

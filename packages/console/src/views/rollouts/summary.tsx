@@ -56,6 +56,11 @@ export function Summary({ summary, open }: SummaryProps): JSX.Element {
         ))}
       </ol>
       <Ending summary={summary} />
+      {open?.hotfix != null && (
+        <p class="between violated" role="alert">
+          <Shown text={`The rollout cannot succeed: ${open.hotfix}. Abort it.`} />
+        </p>
+      )}
       <Caveat label="Left out as unreachable" names={open?.leftOut ?? []} />
       <Caveat label="Changed keys that no instance runs yet" names={open?.untested ?? []} />
     </>
