@@ -10,6 +10,7 @@ import { bootstrapToken } from '../../../packages/server/src/testing/secure-regi
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import type { CommandResult } from './dev-process.ts';
 import { skerry } from './in-process.ts';
+import { followRolloutStatus } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 
 type Values = Readonly<Record<string, string>>;
@@ -165,4 +166,11 @@ test.each([
 ])('apply %s is refused', async (flags, reason) => {
   const result = await run('apply', root, '--prefix', 'shop/none/', ...flags.split(' '));
   expect(result).toMatchObject({ code: 1, err: expect.stringContaining(reason) });
+});
+
+test('following the status needs the right to watch, instead of showing an empty prefix', async () => {
+  const accessToken = await region.secure.token('reader', [{ prefix: 'shop/', allow: ['read'] }]);
+  const reader = await connect({ endpoints: [env.SKERRY_ENDPOINTS], accessToken });
+  onTestFinished(() => reader.close());
+  await expect(followRolloutStatus(reader, 'shop/web/').next()).rejects.toMatchObject({ code: 'FORBIDDEN' });
 });

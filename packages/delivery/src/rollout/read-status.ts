@@ -32,8 +32,11 @@ export async function* followRolloutStatus(
   options: StatusOptions = {},
 ): AsyncGenerator<RolloutStatus, void, undefined> {
   const store = new RolloutStore(db, prefix, options);
-  // A watch omits forbidden keys, whereas a get reports the missing right.
+  // A watch of a prefix omits forbidden keys, whereas calls on one key report a missing right.
   await store.get(store.keys.current);
+  const probe = db.watch(store.keys.current, { cursor: '', ...(options.signal && { signal: options.signal }) });
+  await probe.next();
+  await probe.return();
   let [regions, regionsMs] = [await store.regions(), db.runtime.nowMs()];
   const feed = new RolloutFeed(store);
   let hotfix: { readonly id: string | undefined; readonly reason: string | null } | null = null;
