@@ -56,6 +56,7 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
   beforeEach(async () => {
     onTestFailed(() => console.error(servers.map(({ name, log }) => `${name}\n${log}`).join('\n')));
     await untilHealthy();
+    await until('the replaced workers to exit', () => servers.every(({ isSettled }) => isSettled));
     await skerry.cluster.level();
     for (const server of servers) server.served.length = 0;
     await until('all servers to respond', () => !releases().includes(undefined));
@@ -93,7 +94,8 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
     const canary = await controller.until('a canary', () => servers.find(({ release }) => release === 'delayed'));
     await controller.kill();
     await skerry.cluster.isolate(skerry.region(servers.indexOf(canary) % 3));
-    expect(canary.release).toBe('delayed');
+    await until('the replaced worker to exit', () => canary.isSettled);
+    await expect.poll(() => canary.release).toBe('delayed');
 
     writeFileSync(trigger, '');
     await expect.poll(() => canary.release, { timeout: 5_000 }).toBe(before.release);

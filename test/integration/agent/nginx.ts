@@ -65,6 +65,11 @@ export class WebServer {
     return this.#nginx?.stderr.match(/\(SIGHUP\) received/g)?.length ?? 0;
   }
 
+  /** Whether every replaced worker has exited. Until then, it can still answer with the previous release. */
+  get isSettled(): boolean {
+    return (this.#nginx?.stderr.match(/worker process \d+ exited/g)?.length ?? 0) >= this.reloads;
+  }
+
   get release(): string | undefined {
     return this.served.at(-1);
   }

@@ -203,7 +203,7 @@ test('a large change needs --no-atomic, shows progress, and is completed by a se
 test('a prefix can be applied inside another only after --forget, which leaves the keys', async () => {
   const [outer, inner] = [new Checkout('outer/'), new Checkout('outer/inner/', 'inner')];
   await outer.run('apply');
-  expect(await inner.run('apply')).toMatchObject(ended(1, 'err', 'skerry apply --forget'));
+  expect(await inner.run('apply')).toMatchObject(ended(2, 'err', 'skerry apply --forget'));
   expect((await outer.run('apply --forget')).code).toBe(0);
   expect(await outer.run('apply --forget')).toMatchObject(ended(2, 'err', 'has no apply record'));
   expect((await inner.run('apply')).code).toBe(0);

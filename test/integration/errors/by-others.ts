@@ -78,6 +78,17 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
   ],
+  SCHEMA_VIOLATION: [
+    {
+      what: 'malformed JSON for a key that has a schema',
+      provoke: async ({ httpUrl }) => {
+        const put = { ...jsonPost, method: 'PUT', body: '{"keys":["checked/*"]}' };
+        await until('the cluster to finalize', async () => (await fetch(`${httpUrl}/v1/schemas/x`, put)).ok);
+        return problemOf(`${httpUrl}/v1/kv/checked/a.json`, { method: 'PUT', body: '{' });
+      },
+      counted,
+    },
+  ],
   PRECONDITION_FAILED: [
     {
       what: 'If-None-Match of a key that is there',

@@ -77,7 +77,9 @@ test('no command connects anywhere when no cluster is named', async () => {
     ...command.commands.flatMap((child) => pathsOf(child, [...path, child.name()])),
   ];
   const argumentsOf = ({ options, registeredArguments }: Command): string[] => [
-    ...options.filter(({ mandatory }) => mandatory).flatMap(({ long }) => [long ?? '', '1']),
+    ...options
+      .filter(({ mandatory }) => mandatory)
+      .flatMap(({ long }) => [long ?? '', long === '--prefix' ? '1/' : '1']),
     ...registeredArguments.filter(({ required }) => required).map(() => '1'),
   ];
   const commands = pathsOf(await buildProgram(context), []);

@@ -482,7 +482,9 @@ test('the OpenAPI document names every address that there is', async () => {
     paths: Record<string, Record<string, unknown>>;
   }>();
   expect(document.info).toMatchObject({ version: '1.2.3' });
-  for (const [path, methods] of Object.entries(document.paths)) {
+  // The routes for schemas exist only on a whole node, where schemas.system.test.ts calls each of them.
+  const paths = Object.entries(document.paths).filter(([path]) => !/^\/v1\/(schemas|violations|validate)\b/.test(path));
+  for (const [path, methods] of paths) {
     for (const method of Object.keys(methods).filter((name) => name !== 'parameters')) {
       const url = path.replace(/\{\w+\}/, 'x');
       reply = () => ({ kind: 'error', code: 'BAD_REQUEST', detail: 'asked' });
