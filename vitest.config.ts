@@ -9,6 +9,7 @@ import { ReportWriter } from './test/setup/report-writer.ts';
  *   *.check.test.ts           npm run check         repository rules
  *   *.system.test.ts          npm run test:system   real sockets, disks, timers and programs
  *   *.timed.system.test.ts    the same, and npm run soak, which also asserts their times
+ *   *.alone.system.test.ts    npm run test:system   tests whose calls have short deadlines; nothing runs beside them
  *   *.release.test.ts         npm run test:release  system tests that are too slow for CI, or need more programs
  *   *.soak.test.ts            npm run soak          long tests
  *   *.compat.test.ts          npm run compat        slow etcd and Consul clients; it also runs the other tests in test/compat
@@ -70,11 +71,13 @@ export default defineConfig({
       project('check', { include: all('.check') }),
       project('system', {
         include: all('.system'),
+        exclude: all('.alone.system'),
         setupFiles: './test/setup/system.ts',
         // These tests wait for timers and other processes about a third of the time.
         maxWorkers: Math.ceil(1.5 * availableParallelism()),
         sequence: { groupOrder: 1 },
       }),
+      project('system:alone', { include: all('.alone.system'), setupFiles: './test/setup/system.ts', ...serially(5) }),
       project('release', { include: all('.release'), testTimeout: 600_000, sequence: { groupOrder: 2 } }),
       project('soak', {
         include: [...all('.soak'), ...all('.timed.system')],

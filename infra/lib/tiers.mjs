@@ -41,7 +41,7 @@ export function systemTier(args) {
   // The list comes first so that the user can stop and install, and last so that it is not lost in the output.
   printMissing(missing);
   /** @type {Step[]} */
-  const steps = [['system tests', () => vitest('system', vitestArgs)]];
+  const steps = [['system tests', () => vitest('system*', vitestArgs)]];
   if (missing.length > 0)
     steps.push([
       'missing programs',

@@ -3,13 +3,11 @@ import { datacenterOutage } from '../../faults/datacenter-outage/scenario.ts';
 import { failoverKill } from '../../faults/failover-kill.ts';
 import { powerCut } from '../../faults/power-cut.ts';
 import { quorumless } from '../../faults/quorumless.ts';
-import { rollingRestart } from '../../faults/rolling-restart.ts';
 import { runCheck, runShort } from './run-check.ts';
 
-// The five scenarios that CI runs. The release tier runs all others.
+// CI runs these four scenarios, and the rolling restart. The release tier runs all others.
 test('a region whose leader is killed loses no acknowledged write, and applies none twice', (context) =>
   runCheck(context, failoverKill, 1));
-test('a region restarts node by node without a failed call', (context) => runCheck(context, rollingRestart, 1));
 test('a region has every acknowledged write after a power cut', (context) => runCheck(context, powerCut, 1));
 test('the last node of a region serves reads and writes, which are promoted when the others return', (context) =>
   runCheck(context, quorumless, 2));
