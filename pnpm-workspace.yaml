@@ -12,6 +12,7 @@ catalog:
   '@noble/hashes': ^2.0.1
   '@peculiar/x509': ^3.1.0
   '@types/node': ^20.9.5
+  '@types/oidc-provider': ^9.5.0
   '@types/ws': ^8.18.2
   '@zag-js/preact': ~1.44.0
   '@zag-js/tree-view': ~1.44.0
@@ -27,10 +28,13 @@ catalog:
   github-slugger: ^2.0.0
   grpc-js-1.13: npm:@grpc/grpc-js@1.13.7
   ignore: ^7.0.5
+  jose: ^6.3.1
   lmdb: ^3.5.6
   lossless-json: ^4.3.3
   markdown-it: ^15.0.3
   msgpackr: ^2.1.3
+  oidc-provider: ^9.16.1
+  openid-client: ^6.9.1
   oxfmt: ^0.79.0
   oxlint: ^1.94.0
   oxlint-tsgolint: ^7.0.2007
