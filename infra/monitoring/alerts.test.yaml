@@ -131,6 +131,19 @@ tests:
             exp_annotations:
               summary: 'a: its certificate or CA expires in 1d 0h 0m 0s'
               runbook_url: docs/operations.md#skerrycertificateexpiring
+  - name: signing keys that cannot be fetched
+    interval: 1m
+    input_series:
+      - { series: 'skerry_issuers_failing{region="north",node="a"}', values: '1x20' }
+      - { series: 'skerry_issuers_failing{region="north",node="b"}', values: '0x10 1x10' }
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: SkerryIssuerKeys
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north, node: a }
+            exp_annotations:
+              summary: 'a: cannot fetch the signing keys of an issuer'
+              runbook_url: docs/operations.md#skerryissuerkeys
   - name: writes that another region has not confirmed
     interval: 1m
     input_series:

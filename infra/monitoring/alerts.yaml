@@ -120,6 +120,13 @@ groups:
         annotations:
           summary: '{{ $labels.node }}: its certificate or CA expires in {{ $value | humanizeDuration }}'
           runbook_url: docs/operations.md#skerrycertificateexpiring
+      - alert: SkerryIssuerKeys
+        expr: max by (region, node) (skerry_issuers_failing) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.node }}: cannot fetch the signing keys of an issuer'
+          runbook_url: docs/operations.md#skerryissuerkeys
       - alert: SkerryUnconfirmedWrites
         expr: max by (region, remote_region) (skerry_region_unconfirmed_age_seconds) > 30
         for: 1m

@@ -56,6 +56,10 @@ export interface FrontEndLimits {
 }
 
 export interface FrontEndCaller {
+  /** The same for every JWT of one issuer and subject; null for other tokens. */
+  identity(): string | null;
+  /** Verifies a JWT, after which `problem` and `identity` are valid. Null if there is nothing to wait for. `call` does this by itself. */
+  authenticate(): Promise<void> | null;
   /** Why the token is not accepted, or null if it is. */
   problem(): string | null;
   /**

@@ -171,8 +171,10 @@ export interface ClientRequest {
   readonly after?: After | Causality;
   /** How many voting regions a consistent read consults, or must have a consistent write, before the response (I19). */
   readonly regions?: RegionCount;
-  /** The name of the writer's access token, for the history. Only the server sets it. */
+  /** The writer's name, for the history. Only the server sets it. */
   readonly author?: string;
+  /** The owner of a lease that the request grants without a key. The default is `author`. Only the server sets it. */
+  readonly owner?: string;
 }
 
 /** A number of voting regions. It includes the region that serves the call. */

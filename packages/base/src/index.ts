@@ -44,6 +44,7 @@ export {
 export { headerToken, metadataToken, subprotocolToken, tokenReadings } from './token-text.ts';
 export { Fifo } from './fifo.ts';
 export { crc32, hashText } from './hash.ts';
+export { isJwt, jwtExpiryMs, unverifiedClaims } from './jwt-text.ts';
 export { Latencies, Latency } from './latency.ts';
 export { LinkedList, type Linked } from './linked-list.ts';
 export { NumberTable } from './number-table.ts';

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { FrontEndHost } from '@skerry/api';
+import type { FrontEndCaller, FrontEndHost } from '@skerry/api';
 import type { Reply } from './endpoint.ts';
 import { ConsulError, errorOf, unsupported } from './errors.ts';
 import { BlockingQueries, NodeCalls } from './node-calls.ts';
@@ -58,17 +58,23 @@ export class Handler {
     const endpoint = route.methods.get(method);
     if (endpoint === undefined) return methodsReply(request, route);
     checkScope(request, query);
-    const node = this.#authenticate(tokenOf(request, query));
-    response.once('close', () => node.abandon());
-    const body = (bytesMax: number, setting?: string): Promise<Uint8Array> => readBody(request, bytesMax, setting);
-    return endpoint({ host: this.#host, node, rest: path.slice(route.path.length), query, body });
+    const token = tokenOf(request, query);
+    const caller = this.#host.callerOf(token);
+    const serve = (): Reply | Promise<Reply> => {
+      if (response.destroyed) throw new ConsulError(400, 'The client has disconnected');
+      const node = this.#callsOf(caller, token);
+      response.once('close', () => node.abandon());
+      const body = (bytesMax: number, setting?: string): Promise<Uint8Array> => readBody(request, bytesMax, setting);
+      return endpoint({ host: this.#host, node, rest: path.slice(route.path.length), query, body });
+    };
+    return caller.authenticate()?.then(serve) ?? serve();
   }
 
-  #authenticate(token: string | null): NodeCalls {
-    const caller = this.#host.callerOf(token);
+  /** Throws unless the caller is authenticated. */
+  #callsOf(caller: FrontEndCaller, token: string | null): NodeCalls {
     const problem = caller.problem();
-    if (problem === null)
-      return new NodeCalls(caller, this.#blocking, this.#host.isAccessControlled() ? (token ?? '') : '');
+    const owner = this.#host.isAccessControlled() ? (caller.identity() ?? token ?? '') : '';
+    if (problem === null) return new NodeCalls(caller, this.#blocking, owner);
     // A node that is starting does not know the tokens yet, and a client that gets 403 would not retry.
     const unavailable = this.#host.unavailable();
     if (unavailable !== null) throw errorOf({ code: 'NO_LEADER', detail: unavailable });

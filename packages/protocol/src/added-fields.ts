@@ -21,6 +21,20 @@ export const historyFeature = 'history';
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write, so that a client that only reads sends nothing. */
 export const schemasFeature = 'schemas';
 
+/**
+ * Tells a connection with a JWT that the node accepts the message `token`. The value is the node's wall clock, which decides when a token
+ * expires. The time in the welcome is the region's own, and has another origin.
+ */
+export function renewalField(unixMs: number): string {
+  return `renewal=${unixMs}`;
+}
+
+/** The node's wall clock; null if the connection's token cannot be renewed. */
+export function renewalTimeIn(features: readonly string[]): number | null {
+  const field = features.find((feature) => /^renewal=\d+$/.test(feature));
+  return field === undefined ? null : Number(field.split('=')[1]);
+}
+
 /** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
 export const nodeFeatures: FeaturesMessage = {
   kind: 'features',

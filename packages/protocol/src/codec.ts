@@ -199,6 +199,7 @@ function writeMessage(message: ClientMessage | ServerMessage): Wire {
     case 'cancel':
     case 'ping':
     case 'dropped':
+    case 'token':
       return clientControlLayout.write(message);
     case 'welcome':
     case 'members':

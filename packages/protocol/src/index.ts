@@ -28,11 +28,24 @@ export {
   afterFeature,
   historyFeature,
   regionsFeature,
+  renewalField,
+  renewalTimeIn,
   schemasFeature,
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,
 } from './added-fields.ts';
+export {
+  isProtectedUrl,
+  loginPath,
+  loginScopes,
+  loginTokens,
+  providerFailure,
+  scopeParameters,
+  type LoginIssuer,
+  type LoginOptions,
+  type LoginTokens,
+} from './login.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
 export { creditDefault, isRenewal, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';

@@ -392,6 +392,7 @@ export const clientControlLayout: UnionField<ClientControlMessage> = union<Clien
   ping: [3, { nonce: requestId }],
   features: [6, { features: list(text) }],
   dropped: [8, { count: uint }],
+  token: [9, { token: text }],
 });
 export const requestTag = 1;
 export const requestIdLayout: Field<number> = requestId;

@@ -20,6 +20,7 @@ export type ClientMessage =
   | CancelMessage
   | PingMessage
   | DroppedMessage
+  | TokenMessage
   | FeaturesMessage;
 
 /** The first message of a client. Nothing else is taken before it. */
@@ -60,6 +61,12 @@ export interface PingMessage {
 export interface DroppedMessage {
   readonly kind: 'dropped';
   readonly count: number;
+}
+
+/** Replaces the connection's JWT with a later one of the same identity. The node does not respond, and ignores any other token. */
+export interface TokenMessage {
+  readonly kind: 'token';
+  readonly token: string;
 }
 
 export type ServerMessage =

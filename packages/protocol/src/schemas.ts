@@ -445,6 +445,7 @@ const clientMessage = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('ping'), nonce: requestId }),
   z.strictObject({ kind: z.literal('features'), features: z.array(text) }),
   z.strictObject({ kind: z.literal('dropped'), count: uint }),
+  z.strictObject({ kind: z.literal('token'), token: text }),
 ]);
 const serverMessage = z.discriminatedUnion('kind', [
   z.strictObject({

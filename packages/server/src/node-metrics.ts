@@ -1,6 +1,7 @@
 import type { ErrorCode } from '@skerry/protocol';
 import type { NodeStatus } from '@skerry/replica';
 import type { NodeAccess } from './access/node-access.ts';
+import { keyWarnings } from './access/warnings.ts';
 import { Metrics } from './admin/metrics.ts';
 import { certificateMetrics } from './certificates.ts';
 import type { ClientGateway } from './clients/gateway.ts';
@@ -57,6 +58,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
         ...sources.maintenance.metrics(),
         ...links?.metrics(),
         ...certificateMetrics(parts.certificates),
+        issuers_failing: keyWarnings(sources.access.table.issuers, Date.now()).length,
         client_connections: gateway.connectionCount,
         http_watches: sources.http.watchCount,
         front_end_watches: sources.frontEnds.watchCount,
@@ -78,6 +80,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
       admin_request_errors_total: ['code', sources.adminErrorCounts],
       peer_refusals_total: ['code', started().mesh?.refusals()],
       link_refusals_total: ['code', started().links?.carrier.refusals()],
+      jwt_refusals_total: ['reason', sources.access.jwts.refusals],
       rate_limited_total: ['token', sources.access.table.refusals],
     }),
   });

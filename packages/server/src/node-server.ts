@@ -12,7 +12,7 @@ import {
 import { listenBacklog, type ServerTls } from '@skerry/sockets';
 import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from './admin/face.ts';
-import { KeptRules } from './access/kept-rules.ts';
+import { tokenOf } from './access/callers.ts';
 import { NodeAccess } from './access/node-access.ts';
 import { configuredRegions, unnamedRegionWarnings } from './admin/unnamed-regions.ts';
 import { addRelay } from './admin/relay.ts';
@@ -95,7 +95,7 @@ export class NodeServer {
     this.#node = nodeId(config.node);
     this.access = new NodeAccess(config, log, () => this.#replica?.clusterVersion === currentRelease);
     const schemas = new SchemaStage(this.access.schemas, regionId(config.region));
-    const callerOf = (token: string | null): Caller => this.access.table.callerOf(token);
+    const callerOf = (token: string | null): Caller => this.access.callerOf(token);
     this.#requests = new OpenRequests(
       {
         request: (handle, request) => (this.#loop ? this.#loop.request(handle, request) : this.#refuseSoon(handle)),
@@ -202,7 +202,8 @@ export class NodeServer {
       client: this.#http.app.server,
       admin: this.#admin,
       upgrade: (request, socket, head) => this.#gateway.upgrade(request, socket, head),
-      admits: (request) => origins.senderOf(request) !== 'foreign' && this.access.admits(request.headers),
+      admits: async (request) =>
+        origins.senderOf(request) !== 'foreign' && this.access.admits(tokenOf(request.headers)),
       members: () => this.#directory,
       regions: () => this.#regions(),
       certificates,
@@ -370,7 +371,7 @@ export class NodeServer {
 
   /** Nobody is served before it is known who may do what. */
   async #serve(): Promise<void> {
-    await this.access.load(this.#requests, new KeptRules(this.#parts.storage));
+    await this.access.load(this.#requests, this.#parts.storage);
     const exposed = this.#exposure();
     if (exposed !== null) this.#parts.log.warn(`INSECURE: ${exposed}`);
     if (this.#stopped === null) this.#standing.serve();
@@ -467,6 +468,7 @@ export class NodeServer {
     const { config, version, storage } = this.#parts;
     const { replica, incarnation } = storage.identity;
     const upgrade = this.#replica?.upgradeStatus() ?? null;
+    const started = { replica: this.#replica, links: this.#links, mesh: this.#mesh };
     return {
       version,
       upgrade,
@@ -478,7 +480,7 @@ export class NodeServer {
       uptimeSeconds: Math.round(process.uptime()),
       stopping: this.#stopped !== null,
       exposed: this.#exposure(),
-      warnings: nodeWarnings(config, { replica: this.#replica, links: this.#links, mesh: this.#mesh, upgrade }),
+      warnings: nodeWarnings(config, { ...started, access: this.access, upgrade }),
       configuredRegions: configuredRegions(config),
       notReady: this.#standing.absence?.detail ?? null,
       clients: this.#gateway.connectionCount,

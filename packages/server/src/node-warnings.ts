@@ -1,4 +1,6 @@
 import type { UpgradeStatus } from '@skerry/replica';
+import type { NodeAccess } from './access/node-access.ts';
+import { keyWarnings } from './access/warnings.ts';
 import { unnamedRegionWarnings } from './admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, type Warning } from './admin/upgrade.ts';
 import type { ServerConfig } from './config.ts';
@@ -6,8 +8,9 @@ import type { PeerMesh } from './peers/mesh.ts';
 import type { LinkedRegions } from './region-link.ts';
 import type { ReplicaLike } from './replica-like.ts';
 
-/** Each is null until the node has started it. */
+/** A part is null until the node has started it. */
 interface WarningSources {
+  readonly access: NodeAccess;
   readonly replica: ReplicaLike | null;
   readonly links: LinkedRegions | null;
   readonly mesh: PeerMesh | null;
@@ -15,12 +18,16 @@ interface WarningSources {
 }
 
 /** The warnings in a node's `/status`, which `skerry status` and the console show. */
-export function nodeWarnings(config: ServerConfig, { replica, links, mesh, upgrade }: WarningSources): Warning[] {
+export function nodeWarnings(
+  config: ServerConfig,
+  { access, replica, links, mesh, upgrade }: WarningSources,
+): Warning[] {
   return [
     ...(replica?.placementWarnings() ?? []),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
     ...upgradeWarnings(upgrade, config.clusterVersion),
     ...unnamedRegionWarnings(config, replica?.regions() ?? []),
+    ...keyWarnings(access.table.issuers, access.nowMs()),
   ];
 }

@@ -4,6 +4,7 @@ import type { Show } from './access/decide.ts';
 import type { HeldWrites } from './access/held-writes.ts';
 import type { Caller } from './access/table.ts';
 import type { Admitted, Flow } from './admission/admission-queue.ts';
+import type { Rights } from './access/rights.ts';
 
 /** Receives responses. `tag` is the number that the owner gave to the request. */
 export interface RequestOwner {
@@ -62,6 +63,8 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   arrivedMs: number;
   /** Filters the responses for the caller; null if it may see everything. */
   show: Show | null = null;
+  /** The caller's rights when the request was passed on, if `show` needs them. */
+  admittedRights: Rights | null = null;
   /** An administrative operation that reached the replica. The audit log records its result. */
   isAudited = false;
   /** The node's own requests that this one waits for. */

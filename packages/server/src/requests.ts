@@ -3,12 +3,20 @@ import { isWrite, parseTicket, partitionOf, partitionOfQueue, queueOf, type Requ
 import { type Answer, type ClientRequest, type NodeAnswer, type Effects, type RequestHandle } from '@skerry/replica';
 import { isAdministration, keysNamedBy } from './access/decide.ts';
 import { Delays } from './access/delays.ts';
-import { asInquiry, authorize, judge, type Inquiry, type Judgement, type RequestAccess } from './access/guard.ts';
+import {
+  asInquiry,
+  authorize,
+  judge,
+  unauthenticated,
+  type Inquiry,
+  type Judgement,
+  type RequestAccess,
+} from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
 import { OpenChanges } from './access/open-changes.ts';
 import { bytesIn, overLimitOf } from './access/rate-limit.ts';
 import { noRights } from './access/rights.ts';
-import type { Caller } from './access/table.ts';
+import { callerKey, type Caller } from './access/table.ts';
 import { WatchRights, type OpenWatch } from './access/watch-rights.ts';
 import { AdmissionQueue, creditMin, Flow, type AdmissionHost } from './admission/admission-queue.ts';
 import { ResponsePacer } from './admission/response-pacer.ts';
@@ -55,6 +63,9 @@ const defaults: OpenRequestsOptions = {
 
 /** The node counts as shared for this long after a request from a second client. */
 const sharedMs = 2_000;
+
+/** An issuer can have any number of identities. Open requests keep their flows when the node forgets the callers. */
+const callersMax = 20_000;
 
 /** The response to a non-blocking request that admission control dropped. */
 export const rejection: Answer = {
@@ -134,8 +145,10 @@ export class OpenRequests {
 
   /** Opens a request that has no connection. A null `caller` is the node itself. */
   open(owner: RequestOwner, request: ClientRequest, caller: Caller | null): RequestHandle {
-    const flows = this.#flowsByCaller.get(caller?.name ?? '') ?? [];
-    this.#flowsByCaller.set(caller?.name ?? '', flows);
+    if (this.#flowsByCaller.size > callersMax) this.#flowsByCaller.clear();
+    const key = callerKey(caller);
+    const flows = this.#flowsByCaller.get(key) ?? [];
+    this.#flowsByCaller.set(key, flows);
     const handle = ++this.#lastHandle;
     const source = new RequestSource(owner, caller, flows);
     this.#admit(new OpenRequest(source, request, { handle, tag: 0, nowMs: this.#options.nowMs() }));
@@ -303,7 +316,7 @@ export class OpenRequests {
           open.queries = [this.open({ onAnswer: (_, answer) => resolve(answer) }, query, null)];
       });
     };
-    const caller = source.isConnection ? source : source.caller?.name;
+    const caller = source.isConnection ? source : callerKey(source.caller);
     const context = { caller, partition: this.#partitionOf(request), isWanted: () => validating.has(handle), ask };
     void schemas
       .check(request, context)
@@ -347,6 +360,7 @@ export class OpenRequests {
     const { caller } = open.source;
     const { operation } = judged.request;
     open.show = judged.show;
+    if (judged.show !== null) open.admittedRights = caller?.rights() ?? null;
     open.isAudited = caller !== null && isAdministration(operation);
     if (caller !== null && operation.kind === 'changes')
       this.#changes.add(handle, caller, { asked: open.request.operation as typeof operation, allowed: operation });
@@ -388,7 +402,13 @@ export class OpenRequests {
     const { handle, show } = open;
     const { caller, owner } = open.source;
     const { kind } = open.request.operation;
-    // A token can expire without a change of the rules.
+    const rights = caller?.rights() ?? null;
+    // A token can expire at any time. Filtering by no rights would skip events or keys silently, so only a change reports its outcome.
+    if (caller !== null && rights === null && answer.kind !== 'error' && !isChange(open)) {
+      if (answer.kind === 'watch' || answer.kind === 'changes')
+        this.#target.cancel(this.#watches.replicaHandleOf(handle));
+      return this.#respond(open, unauthenticated(caller), nowMs);
+    }
     if (answer.kind === 'changes' && this.#endIfRefused(handle)) return;
     if (answer.kind !== 'watch' && answer.kind !== 'changes') {
       if (open.flow?.queue.isPatient === true && isProgress(open.request, answer)) open.flow.queue.progressMs = nowMs;
@@ -400,7 +420,7 @@ export class OpenRequests {
       if (meter?.countsBytes === true && answer.kind !== 'error' && overLimitOf(open.request.operation) !== 'serve')
         meter.spend(answerBytes(answer));
     }
-    const shown = show === null ? answer : show(answer, caller?.rights() ?? noRights);
+    const shown = show === null ? answer : show(answer, rights ?? open.admittedRights ?? noRights);
     if (shown !== null) owner.onAnswer(open.tag, shown.kind === 'watch' ? this.#watches.tagged(handle, shown) : shown);
     if (answer.kind === 'watch') this.#watches.delivered(handle, answer);
   }
@@ -420,6 +440,10 @@ export class OpenRequests {
 function afterWaiting(request: ClientRequest, waitedMs: number, timeoutMs = request.timeoutMs): ClientRequest {
   if (timeoutMs === null || waitedMs < 1) return request;
   return { ...request, timeoutMs: Math.max(0, Math.ceil(timeoutMs - waitedMs)) };
+}
+
+function isChange({ request, isAudited }: OpenRequest): boolean {
+  return isAudited || isWrite(request.operation);
 }
 
 function indexOf(queue: number, isPatient: boolean): number {

@@ -55,7 +55,8 @@ const always: ClientOptions = {
   generateMask: () => {},
 };
 
-const nodeAddresses = /* @__PURE__ */ new AddressCache(resolveIsolated);
+/** For the host names that a node looks up. */
+export const nodeAddresses: AddressCache = /* @__PURE__ */ new AddressCache(resolveIsolated);
 
 /**
  * One node dials another. With certificates, each proves who it is: what the other one has proven is known by

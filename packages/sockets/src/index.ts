@@ -2,6 +2,7 @@ export { closeReason, closeWithReason, nodeCloseCode } from './close.ts';
 export { Dialer, handshakeMsMax, type Dialed, type DialFailure } from './dialer.ts';
 export { Keepalive } from './keepalive.ts';
 export { dial, dialNode, type CallerTls, type DialOptions } from './dial.ts';
+export { download } from './download.ts';
 export { DualServer, type DualServerOptions } from './dual-server.ts';
 export { dialFailure } from './failure.ts';
 export { Http1Shutdown } from './http1-shutdown.ts';
@@ -20,7 +21,7 @@ export {
   type NotLocated,
 } from './locate.ts';
 export { Pipelines } from './pipeline.ts';
-export { request, type RequestOptions } from './request.ts';
+export { currentToken, request, type AccessToken, type RequestOptions } from './request.ts';
 export {
   CertificateError,
   dateOf,

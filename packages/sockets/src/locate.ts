@@ -1,5 +1,5 @@
 import type { CallerTls } from './dial.ts';
-import { request } from './request.ts';
+import { request, type AccessToken } from './request.ts';
 
 /** A node as its cluster records it. Clusters often share all three names, so its addresses and its replica ID count too. */
 export interface KnownNode {
@@ -17,7 +17,7 @@ export interface LocateOptions {
   /** The endpoint of a node that relays requests. It is tried before the advertised addresses. */
   readonly via?: string | null;
   readonly tls?: CallerTls | undefined;
-  readonly accessToken?: string | undefined;
+  readonly accessToken?: AccessToken | undefined;
   readonly signal: AbortSignal;
 }
 

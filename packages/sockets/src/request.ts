@@ -4,6 +4,9 @@ import { headerToken } from '@skerry/base';
 import { tlsOptionsOf, type CallerTls } from './dial.ts';
 import { tlsFailure } from './failure.ts';
 
+/** A token, or a function that returns the current one. */
+export type AccessToken = string | (() => Promise<string>);
+
 export interface RequestOptions {
   readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;
@@ -11,11 +14,19 @@ export interface RequestOptions {
   readonly signal?: AbortSignal;
   /** Default: what Node believes. */
   readonly tls?: CallerTls | undefined;
-  readonly accessToken?: string | undefined;
+  readonly accessToken?: AccessToken | undefined;
 }
 
-/** One HTTP request, answered as `fetch` does, which cannot be told certificates. */
-export function request(url: string | URL, { tls, accessToken, ...given }: RequestOptions = {}): Promise<Response> {
+export async function currentToken(token: AccessToken | undefined): Promise<string | undefined> {
+  return typeof token === 'function' ? token() : token;
+}
+
+/** Sends one HTTP request. It behaves like `fetch`, which has no option for certificates. */
+export async function request(
+  url: string | URL,
+  { tls, accessToken: source, ...given }: RequestOptions = {},
+): Promise<Response> {
+  const accessToken = await currentToken(source);
   const options =
     accessToken === undefined
       ? given

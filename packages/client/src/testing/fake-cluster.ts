@@ -212,6 +212,7 @@ export class FakeCluster {
         return;
       case 'dropped':
       case 'features':
+      case 'token':
         return;
       case 'cancel':
         if (![knowsLaterTypes.requestId, knowsAddedFields.requestId].includes(message.requestId))

@@ -109,6 +109,8 @@ export class FakeNode {
 
   #callerOf(token: string | null): FrontEndCaller {
     return {
+      identity: () => null,
+      authenticate: () => null,
       problem: () => null,
       call: (operation, timeoutMs, receiver) => {
         const call = new FakeCall({ operation, timeoutMs, token }, receiver, this.#events);

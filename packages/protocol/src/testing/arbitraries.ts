@@ -226,6 +226,7 @@ export const clientMessages: fc.Arbitrary<ClientMessage> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: kind('ping'), nonce: requestId }) },
   { weight: 1, arbitrary: fc.record({ kind: kind('features'), features: fc.array(text) }) },
   { weight: 1, arbitrary: fc.record({ kind: kind('dropped'), count: uint }) },
+  { weight: 1, arbitrary: fc.record({ kind: kind('token'), token: text }) },
 );
 
 const outcome = fc.constantFrom('applied' as const, 'refused' as const, 'notApplied' as const, 'undecided' as const);

@@ -257,7 +257,11 @@ export class ServeStage {
       const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#turn.options.limits);
       if (tooLarge !== null) return tooLarge;
     }
-    const command = toCommand(operation, idAtVersion(id, partition.state.header.clusterVersion), request.author);
+    const command = toCommand(
+      operation,
+      idAtVersion(id, partition.state.header.clusterVersion),
+      request.owner ?? request.author,
+    );
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
     if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, asker: open }))
       return null;

@@ -22,7 +22,7 @@ const changingRegisters: ReadonlySet<string> = new Set(['set', 'delete', 'swap',
 export function toCommand(
   operation: WriteOperation,
   writeId: WriteId,
-  author: string | null = null,
+  leaseOwner: string | null = null,
 ): Extract<Command, { id: CommandId }> | null {
   const id = commandIdOf(writeId);
   switch (operation.kind) {
@@ -51,7 +51,7 @@ export function toCommand(
     case 'leaseGrant': {
       const { lease, ttlMs, session = null } = operation;
       if (operation.key !== noKey) return { kind: 'leaseGrant', id, lease, ttlMs };
-      return { kind: 'leaseOpen', id, lease, ttlMs, owner: author, session };
+      return { kind: 'leaseOpen', id, lease, ttlMs, owner: leaseOwner, session };
     }
     case 'leaseKeepAlive':
     case 'leaseRevoke':

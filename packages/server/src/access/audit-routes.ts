@@ -11,6 +11,11 @@ const actions: Readonly<Record<string, string>> = {
   'POST /v1/access/tokens': 'made a token',
   'PUT /v1/access/tokens/*': 'restored a token',
   'DELETE /v1/access/tokens/*': 'deleted a token',
+  'PUT /v1/access/issuers/*': 'set an issuer',
+  'DELETE /v1/access/issuers/*': 'deleted an issuer',
+  'PUT /v1/access/bindings/*': 'set a binding',
+  'DELETE /v1/access/bindings/*': 'deleted a binding',
+  'POST /v1/access/explain': 'explained a token',
   'PUT /v1/schemas/*': 'set a schema',
   'DELETE /v1/schemas/*': 'deleted a schema',
   'POST /admin/members': 'changeMembers',
@@ -24,6 +29,9 @@ const actions: Readonly<Record<string, string>> = {
 };
 
 const keyless = /^\/(openapi|v1\/(access|schemas|receipts|tickets|regions|status))/;
+
+/** Their bodies hold a JWT, or may hold a private key by mistake. */
+const secretBodies = /^\/v1\/access\/(explain|issuers)/;
 
 const detailLengthMax = 1_024;
 
@@ -43,7 +51,8 @@ export function auditRoutes(app: FastifyInstance, audit: Audit, path: string): v
     const what = actions[route] ?? (method === 'GET' || method === 'HEAD' ? null : route);
     if (what === null) return;
     recorded.add(raw);
-    const given = Buffer.isBuffer(body) ? { body: body.toString('utf8', 0, detailLengthMax) } : {};
+    const isShown = Buffer.isBuffer(body) && !secretBodies.test(routeOptions.url);
+    const given = isShown ? { body: body.toString('utf8', 0, detailLengthMax) } : {};
     audit.tell(senderOf(raw), what, { url: url.slice(0, detailLengthMax), ...given, ...outcome });
   };
   app.addHook('onError', async (request, _reply, error) => record(request, failureOf(error)));

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { ErrorCode } from '@skerry/protocol';
 import { HttpError } from '../http/problem.ts';
 import { needsOperate } from './decide.ts';
+import { allRights, type Rights } from './rights.ts';
 import { anyone, type Caller } from './table.ts';
 
 /** Pages cannot set headers of a WebSocket; they offer the token as a protocol beside the real one. */
@@ -41,10 +42,18 @@ export function retryAfter(request: IncomingMessage, code: ErrorCode): { readonl
   return { 'retry-after': String(Math.max(1, Math.ceil(waitMs / 1_000))) };
 }
 
-/** The name of who asks. Throws {@link HttpError} unless it may do administration. */
+/** Throws {@link HttpError} if the token has expired or was revoked since the request began. */
+export function rightsOf(request: IncomingMessage): Rights {
+  const caller = callerOf(request);
+  const rights = caller === null ? allRights : caller.rights();
+  if (rights === null) throw new HttpError('UNAUTHENTICATED', caller?.problem() ?? '');
+  return rights;
+}
+
+/** Returns the caller's name. Throws {@link HttpError} unless the caller may operate. */
 export function requireOperate(request: IncomingMessage): string {
   const caller = callerOf(request);
   if (caller === null) return 'the node itself';
-  if (caller.rights()?.mayOperate === true) return caller.name;
+  if (rightsOf(request).mayOperate) return caller.name;
   throw new HttpError('FORBIDDEN', `${caller.name}: ${needsOperate}`);
 }

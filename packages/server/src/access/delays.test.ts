@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { OpenRequests } from '../requests.ts';
 import type { RateLimit } from './rate-limit.ts';
 import { AccessTable } from './table.ts';
+import { TestIssuers } from '../testing/test-issuers.ts';
 
 const get = { kind: 'get', key: 'get', consistent: false } as const;
 const renewal = { kind: 'leaseKeepAlive', lease: 'l', key: 'renewal' } as const;
@@ -12,7 +13,13 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 function limitedTo(openLimit: RateLimit, requestsOpenMax = 100) {
-  const table = new AccessTable({ bootstrapToken: null, always: false, nowMs: () => Date.now(), openLimit });
+  const table = new AccessTable({
+    issuers: new TestIssuers().issuers,
+    bootstrapToken: null,
+    always: false,
+    nowMs: () => Date.now(),
+    openLimit,
+  });
   /** The keys of the requests that reached the replica, and the errors of the others. */
   const served: string[] = [];
   const errors: string[] = [];

@@ -4,8 +4,7 @@ import { decide, type Decision, type Show } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { bytesIn, overLimitOf } from './rate-limit.ts';
-import { noRights } from './rights.ts';
-import type { Caller } from './table.ts';
+import { leaseOwner, type Caller } from './table.ts';
 
 /** What requests of others than the node itself depend on. */
 export interface RequestAccess {
@@ -48,11 +47,7 @@ export function judge(
   const { audit, isKnown, nowMs } = access;
   if (!isKnown) return { answer: { kind: 'error', code: 'NO_LEADER', detail: 'the node is not ready yet' } };
   const rights = caller.rights();
-  if (rights === null) {
-    const detail = caller.problem() ?? 'the access token is no longer valid';
-    audit?.note(caller.name, request, detail);
-    return { answer: { kind: 'error', code: 'UNAUTHENTICATED', detail } };
-  }
+  if (rights === null) return refuseToken({ request, caller, audit });
   // Whoever asks for what it may not have asks, too.
   const tooMuch = count(request, caller, nowMs);
   if (tooMuch !== null) {
@@ -60,8 +55,7 @@ export function judge(
     return { answer: { kind: 'error', code: 'RATE_LIMITED', detail: `${caller.name}: ${tooMuch}` } };
   }
   const isRecorded = request.operation.kind === 'leaseGrant' && access.isOn === true;
-  const author = request.id === undefined ? null : (caller.author ?? null);
-  const signed = author === null ? withViewer(request, caller.author ?? null, rights) : { ...request, author };
+  const signed = request.id === undefined ? withViewer(request, leaseOwner(caller), rights) : sign(request, caller);
   const decision = decide(isRecorded ? withGrantRecord(signed) : signed, rights);
   const asked = { request, caller, audit };
   const isOfRecords = namesRecord(request.operation);
@@ -73,6 +67,23 @@ export function judge(
   const queries = leaseQueries(request, rights);
   const judged = queries === null ? announce(decision, asked) : inquire(decision, queries, asked);
   return isOfRecords ? after(recordCheck(request), judged) : judged;
+}
+
+function sign(request: ClientRequest, { author = null, login = null }: Caller): ClientRequest {
+  if (author === null) return request;
+  const hasOwner = login !== null && request.operation.kind === 'leaseGrant';
+  return hasOwner ? { ...request, author, owner: login.identity } : { ...request, author };
+}
+
+/** The response to a caller whose token is not valid. */
+export function unauthenticated(caller: Caller): Extract<Answer, { kind: 'error' }> {
+  return { kind: 'error', code: 'UNAUTHENTICATED', detail: caller.problem() ?? 'the access token is no longer valid' };
+}
+
+function refuseToken({ request, caller, audit }: Asked): Judgement {
+  const answer = unauthenticated(caller);
+  audit?.note(caller.name, request, answer.detail);
+  return { answer };
 }
 
 function after(check: RecordCheck | null, judged: Judgement | Inquiry): Judgement | Inquiry {
@@ -98,10 +109,9 @@ function inquire(
 ): Inquiry {
   const { caller } = asked;
   const conclude = (answers: readonly Answer[]): Judgement => {
-    const final = decideLeases(decision.request, answers, {
-      name: caller.author ?? null,
-      rights: caller.rights() ?? noRights,
-    });
+    const rights = caller.rights();
+    if (rights === null) return refuseToken(asked);
+    const final = decideLeases(decision.request, answers, { name: leaseOwner(caller), rights });
     const shown = final.kind === 'pass' ? { ...final, show: final.show ?? decision.show } : final;
     return announce(shown, asked);
   };
@@ -110,7 +120,9 @@ function inquire(
 
 /** For a watch that the node restarts. It is not rate-limited: a client that is told to retry would resume from its cursor, without the state. */
 export function authorize(request: ClientRequest, caller: Caller, { audit }: RequestAccess): Judgement {
-  return announce(decide(request, caller.rights() ?? noRights), { request, caller, audit });
+  const rights = caller.rights();
+  const asked = { request, caller, audit };
+  return rights === null ? refuseToken(asked) : announce(decide(request, rights), asked);
 }
 
 interface Asked {

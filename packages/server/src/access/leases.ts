@@ -16,12 +16,12 @@ import { withoutNested, type Rights } from './rights.ts';
 type Operation = ClientRequest['operation'];
 
 interface User {
-  /** The name of its token. */
+  /** The owner of the leases that the caller grants. */
   readonly name: string | null;
   readonly rights: Rights;
 }
 
-/** Tells the replica which leases and keys the caller of a `leases` operation may see. `name` is the name of its token. */
+/** Tells the replica which leases and keys the caller of a `leases` operation may see. `name` is the owner of its leases. */
 export function withViewer(request: ClientRequest, name: string | null, rights: Rights): ClientRequest {
   if (request.operation.kind !== 'leases' || rights.may('read', '')) return request;
   return withLeaseViewer(request, { name, prefixes: rights.under('read', '') });

@@ -1,5 +1,7 @@
-import type { IncomingHttpHeaders } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isJwt } from '@skerry/base';
+import type { LoginOptions } from '@skerry/protocol';
+import type { Storage } from '@skerry/replica';
 import type { Logger } from 'pino';
 import type { ServerConfig } from '../config.ts';
 import type { OpenRequests } from '../requests.ts';
@@ -7,9 +9,13 @@ import { SchemaTable } from '../schemas/schema-table.ts';
 import { Schemas } from '../schemas/schemas.ts';
 import { WorkerValidator } from '../schemas/validator/worker-validator.ts';
 import { Audit } from './audit.ts';
-import { tokenOf } from './callers.ts';
 import { RulesFeed } from './feed.ts';
-import type { KeptRules } from './kept-rules.ts';
+import { fetchKeys } from './jwt/discovery.ts';
+import { Issuers } from './jwt/issuers.ts';
+import { JwtCallers } from './jwt/jwt-callers.ts';
+import { KeptKeys } from './jwt/kept-keys.ts';
+import type { BindingRecord, IssuerRecord } from './jwt/records.ts';
+import { KeptRules } from './kept-rules.ts';
 import { isSchemaKey, type RoleRecord, type RuleChange, type TokenRecord } from './records.ts';
 import type { RequestAccess } from './guard.ts';
 import { AccessTable, type Caller } from './table.ts';
@@ -17,7 +23,7 @@ import { settingWarnings } from './warnings.ts';
 
 type AccessSettings = Pick<
   ServerConfig,
-  'bootstrapToken' | 'secure' | 'auditPrefixes' | 'openRequestsPerSecond' | 'clientLimits'
+  'cluster' | 'bootstrapToken' | 'secure' | 'auditPrefixes' | 'openRequestsPerSecond' | 'clientLimits'
 >;
 
 /** Rules that are on this node's disk are there long before. */
@@ -26,10 +32,13 @@ const keptAfterMs = 2_000;
 /** The access rules and schemas that one node enforces, from its settings and from the store. */
 export class NodeAccess implements RequestAccess {
   readonly table: AccessTable;
+  readonly jwts: JwtCallers;
   readonly schemas: Schemas;
   readonly audit: Audit;
   readonly isFinalized: () => boolean;
+  readonly #cluster: string;
   #log: Logger;
+  #keptKeys: KeptKeys | null = null;
   #feed: RulesFeed | null = null;
   #isKnown = false;
 
@@ -37,7 +46,19 @@ export class NodeAccess implements RequestAccess {
 
   constructor(config: AccessSettings, log: Logger, isFinalized: () => boolean) {
     this.isFinalized = isFinalized;
-    this.table = new AccessTable({ ...ofSettings(config), always: config.secure, nowMs: this.nowMs });
+    this.#cluster = config.cluster;
+    const { nowMs } = this;
+    const issuers = new Issuers({
+      nowMs,
+      fetchKeys,
+      kept: { read: (name) => this.#keptKeys?.read(name) ?? null, save: (...kept) => this.#keptKeys?.save(...kept) },
+      onFailure: (issuer, failure) => {
+        if (failure === null) this.#log.info({ issuer }, `fetched the signing keys of issuer ${issuer} again`);
+        else this.#log.warn({ issuer }, `cannot fetch the signing keys of issuer ${issuer}: ${failure}`);
+      },
+    });
+    this.table = new AccessTable({ ...ofSettings(config), always: config.secure, issuers, nowMs });
+    this.jwts = new JwtCallers({ table: this.table, nowMs, warn: (fields, text) => this.#log.warn(fields, text) });
     this.schemas = new Schemas(new SchemaTable(), new WorkerValidator(config.clientLimits));
     this.audit = new Audit(log, config.auditPrefixes);
     this.#log = log;
@@ -60,8 +81,9 @@ export class NodeAccess implements RequestAccess {
    * Reads the rules from the store; resolves when they are in force. Later ones follow by themselves. While nobody can be reached who has
    * them, those hold that this node knew last.
    */
-  async load(requests: OpenRequests, kept: KeptRules): Promise<void> {
-    this.#feed ??= new RulesFeed(requests, kept, (changes) => this.#apply(changes));
+  async load(requests: OpenRequests, storage: Storage): Promise<void> {
+    this.#keptKeys ??= new KeptKeys(storage);
+    this.#feed ??= new RulesFeed(requests, new KeptRules(storage), (changes) => this.#apply(changes));
     const waiting = new AbortController();
     const patience = this.#feed.hasKeptRules ? [pause(keptAfterMs, null, { signal: waiting.signal, ref: false })] : [];
     await Promise.race([this.#feed.load(), ...patience]);
@@ -85,16 +107,36 @@ export class NodeAccess implements RequestAccess {
 
   stop(): void {
     this.#feed?.stop();
+    this.table.issuers.stop();
     this.schemas.validator.stop();
   }
 
-  callerOf(headers: IncomingHttpHeaders): Caller {
-    return this.table.callerOf(tokenOf(headers));
+  /** The caller with this token, valid or not, or with none. A JWT is valid only after {@link Caller.authenticate}. */
+  callerOf(token: string | null): Caller {
+    if (token !== null && isJwt(token) && !this.table.isBootstrap(token)) return this.jwts.callerOf(token);
+    return this.table.callerOf(token);
   }
 
-  /** Whether the rules are known, and the request's token is valid by them. */
-  admits(headers: IncomingHttpHeaders): boolean {
-    return this.#isKnown && this.callerOf(headers).problem() === null;
+  /** Whether the rules are known, and the token is valid by them. */
+  async admits(token: string | null): Promise<boolean> {
+    const caller = this.callerOf(token);
+    await caller.authenticate?.();
+    return this.#isKnown && caller.problem() === null;
+  }
+
+  loginOptions(): LoginOptions {
+    const issuers = this.issuers().flatMap(({ name, url, audience, clientId, scopes, ca }) =>
+      clientId === undefined ? [] : { name, url, audience, clientId, scopes, ca },
+    );
+    return { cluster: this.#cluster, issuers };
+  }
+
+  issuers(): ({ readonly name: string } & IssuerRecord)[] {
+    return Array.from(this.table.issuers.byName, ([name, { record }]) => ({ name, ...record })).toSorted(byName);
+  }
+
+  bindings(): ({ readonly name: string } & BindingRecord)[] {
+    return Array.from(this.table.issuers.bindings, ([name, record]) => ({ name, ...record })).toSorted(byName);
   }
 
   roles(): ({ readonly name: string } & RoleRecord)[] {

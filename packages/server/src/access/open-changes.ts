@@ -1,5 +1,6 @@
 import type { Answer, ChangesOperation } from '@skerry/protocol';
 import type { RequestHandle } from '@skerry/replica';
+import { unauthenticated } from './guard.ts';
 import { allowedPartOf } from './intervals.ts';
 import type { Rights } from './rights.ts';
 import type { Caller } from './table.ts';
@@ -40,12 +41,7 @@ export class OpenChanges {
     if (tracked === undefined) return null;
     const { operation, caller, within } = tracked;
     const rights = caller.rights();
-    if (rights === null)
-      return {
-        kind: 'error',
-        code: 'UNAUTHENTICATED',
-        detail: caller.problem() ?? 'the access token is no longer valid',
-      };
+    if (rights === null) return unauthenticated(caller);
     if (rights === tracked.rights) return null;
     const allowed = allowedPartOf(operation, rights);
     if (typeof allowed !== 'string' && withinOf(allowed) === within) {

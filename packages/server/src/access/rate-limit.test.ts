@@ -6,6 +6,7 @@ import { newToken, onKey, roleKey, tokenKey } from './records.ts';
 import { bytesIn, largestLimit, Meter } from './rate-limit.ts';
 import { AccessTable, type Caller } from './table.ts';
 import { utf8Encode } from '@skerry/base';
+import { TestIssuers } from '../testing/test-issuers.ts';
 
 function meterOf(...limit: Parameters<Meter['setLimit']>): Meter {
   const meter = new Meter();
@@ -81,7 +82,12 @@ describe('tokens of a role with a limit', () => {
 
   beforeEach(() => {
     nowMs = 0;
-    table = new AccessTable({ bootstrapToken: null, always: false, nowMs: () => nowMs });
+    table = new AccessTable({
+      issuers: new TestIssuers().issuers,
+      bootstrapToken: null,
+      always: false,
+      nowMs: () => nowMs,
+    });
     store(onKey, {});
     setRole({ requestsPerSecond: 2 });
     for (const { id, hash } of [one, two])
@@ -123,6 +129,7 @@ describe('tokens of a role with a limit', () => {
 
 test('where there are no rules, all callers share the limit of the settings', () => {
   const table = new AccessTable({
+    issuers: new TestIssuers().issuers,
     bootstrapToken: null,
     always: false,
     nowMs: () => 0,

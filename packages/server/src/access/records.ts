@@ -1,12 +1,14 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
-import { isName, utf8Decode, utf8Length } from '@skerry/base';
+import { utf8Decode, utf8Length } from '@skerry/base';
 import { z } from 'zod';
+import { bindingSchema, issuerSchema, type BindingRecord, type IssuerRecord } from './jwt/records.ts';
+import { nameSchema as name } from './name-schema.ts';
 import { rateLimitSchema, type RateLimit } from './rate-limit.ts';
 import { accessActions, ownPrefix, type AccessRule } from './rights.ts';
 
 /*
- * What is stored of tokens and roles: registers under a prefix that no plain call reaches, so they are as durable as everything
- * else and reach all regions by themselves.
+ * Roles, tokens, issuers and bindings are registers under a prefix that no client call reaches. They are as durable as other keys, and
+ * replicate like them.
  */
 
 export const accessPrefix: string = `${ownPrefix}access/`;
@@ -39,9 +41,6 @@ export interface TokenRecord {
 }
 
 const prefixBytesMax = 512;
-const name = z
-  .string()
-  .refine(isName, 'must be 1 to 64 characters from A-Z a-z 0-9 . _ - and start and end with a letter or digit');
 const rule = z
   .strictObject({
     prefix: z.string().refine((text) => utf8Length(text) <= prefixBytesMax, `must be at most ${prefixBytesMax} bytes`),
@@ -88,19 +87,30 @@ export function tokenKey(id: string): string {
   return `${accessPrefix}token/${id}`;
 }
 
-/** What a record is about; null: it is neither a role nor a token, or of a newer version. */
-export type AccessRecord =
-  | { readonly kind: 'role'; readonly name: string; readonly record: RoleRecord | null }
-  | { readonly kind: 'token'; readonly name: string; readonly record: TokenRecord | null };
+export function issuerKey(issuer: string): string {
+  return `${accessPrefix}issuer/${issuer}`;
+}
 
-/** `value` null: there is no such one any more. */
+export function bindingKey(binding: string): string {
+  return `${accessPrefix}binding/${binding}`;
+}
+
+/** `record` is null if it was deleted or cannot be read. */
+export type AccessRecord = { readonly name: string } & (
+  | { readonly kind: 'role'; readonly record: RoleRecord | null }
+  | { readonly kind: 'token'; readonly record: TokenRecord | null }
+  | { readonly kind: 'issuer'; readonly record: IssuerRecord | null }
+  | { readonly kind: 'binding'; readonly record: BindingRecord | null }
+);
+
+const schemasByKind = { role: roleSchema, token: tokenSchema, issuer: issuerSchema, binding: bindingSchema };
+
+/** Null for a key of any other kind, which a later version may have added. */
 export function readRecord(key: string, value: Uint8Array | null): AccessRecord | null {
-  const [, kind = '', name = ''] = /^(role|token)\/(.+)$/s.exec(key.slice(accessPrefix.length)) ?? [];
-  if (kind === '') return null;
-  const json = value === null ? null : parseJson(value);
-  return kind === 'role'
-    ? { kind, name, record: roleSchema.safeParse(json).data ?? null }
-    : { kind: 'token', name, record: tokenSchema.safeParse(json).data ?? null };
+  const [, kind = '', id = ''] = /^(\w+)\/(.+)$/s.exec(key.slice(accessPrefix.length)) ?? [];
+  if (!Object.hasOwn(schemasByKind, kind)) return null;
+  const record = schemasByKind[kind as AccessRecord['kind']].safeParse(value && parseJson(value)).data ?? null;
+  return { kind, name: id, record } as AccessRecord;
 }
 
 /** Null if the value is not JSON. */

@@ -1,5 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { TestIssuers } from '../testing/test-issuers.ts';
 import { accessPrefix, newToken, onKey, roleKey, tokenKey } from './records.ts';
 import { allRights } from './rights.ts';
 import { AccessTable } from './table.ts';
@@ -9,7 +10,8 @@ let table: AccessTable;
 const token = newToken();
 
 function make(options: Partial<ConstructorParameters<typeof AccessTable>[0]> = {}): AccessTable {
-  return new AccessTable({ bootstrapToken: null, always: false, nowMs: () => nowMs, ...options });
+  const issuers = new TestIssuers().issuers;
+  return new AccessTable({ bootstrapToken: null, always: false, issuers, nowMs: () => nowMs, ...options });
 }
 
 function store(key: string, record: object | null): void {

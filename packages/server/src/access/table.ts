@@ -1,6 +1,8 @@
 import { tokenReadings } from '@skerry/base';
 import type { OverLimit } from '@skerry/protocol';
-import { largestLimit, Meter, type RateLimit } from './rate-limit.ts';
+import type { Issuers, Login } from './jwt/issuers.ts';
+import { Meters, type MeterOwner } from './meters.ts';
+import { largestLimit, type Meter, type RateLimit } from './rate-limit.ts';
 import {
   accessPrefix,
   hashOf,
@@ -14,24 +16,38 @@ import {
 } from './records.ts';
 import { allRights, noRights, Rights } from './rights.ts';
 
-/** Who asks, as long as one connection or request lasts. What it may do is looked up each time, since that may change. */
+/** The sender of a connection or request. Its rights are looked up on each use, because they can change. */
 export interface Caller {
-  /** For logs. */
+  /** For logs and messages. */
   readonly name: string;
-  /** The name of its token, which the history records; null: it has none. */
+  /** The name that the history records; null without a token. */
   readonly author?: string | null;
-  /** null: nothing any more, see {@link problem}. */
+  /** Set if the caller has had a valid JWT. */
+  readonly login?: Login | null;
+  /** Verifies a JWT, which has no rights until then. Null if there is nothing to wait for. The promise never rejects. */
+  authenticate?(): Promise<void> | null;
+  /** Null if the token is not valid; see {@link problem}. */
   rights(): Rights | null;
-  /** Why it is not let in any more; null: it is. */
+  /** Why the token is not valid; null if it is. */
   problem(): string | null;
-  /** What it has asked of late; null: it may ask as much as it likes. */
+  /** Null if the caller has no rate limit. */
   meter(): Meter | null;
   /** What happens to its requests above the rate limit. By default, the kind of the operation decides. */
-  readonly overLimit?: OverLimit;
+  readonly overLimit?: OverLimit | undefined;
 }
 
 /** Whoever asks where there are no rules: everything but the keys of the system itself. */
 export const anyone: Caller = { name: 'anyone', rights: () => allRights, problem: () => null, meter: () => null };
+
+/** Groups the requests of one caller. A renewed JWT has the same key. */
+export function callerKey(caller: Caller | null): string {
+  return caller?.login?.identity ?? caller?.name ?? '';
+}
+
+/** The owner of the leases that the caller grants without a key. */
+export function leaseOwner(caller: Caller): string | null {
+  return caller.login?.identity ?? caller.author ?? null;
+}
 
 export interface AccessOptions {
   /** A token that may do everything, given to the node by its operator; null: none. */
@@ -40,21 +56,26 @@ export interface AccessOptions {
   readonly always: boolean;
   /** Of all callers together where there are no rules; default: none. */
   readonly openLimit?: RateLimit;
+  readonly issuers: Issuers;
   readonly nowMs: () => number;
 }
 
-/** What follows of a token from the records of one moment. */
-interface Standing {
-  readonly name: string;
-  readonly author?: string;
+export interface Grant {
   readonly rights: Rights;
-  readonly problem: string | null;
-  /** From when on it is nothing any more; null: never. */
-  readonly endMs: number | null;
   readonly meter: Meter | null;
 }
 
-const needed = 'an access token is required: set accessToken, --access-token or SKERRY_ACCESS_TOKEN';
+/** What a static token is worth under the records of one moment. */
+interface Standing extends Grant {
+  readonly name: string;
+  readonly author?: string;
+  readonly problem: string | null;
+  /** From when on it is nothing any more; null: never. */
+  readonly endMs: number | null;
+}
+
+const needed =
+  'an access token is required: set accessToken, --access-token or SKERRY_ACCESS_TOKEN, or run skerry login';
 const unknown = 'unknown access token: it was revoked, or belongs to another cluster';
 
 /** Tokens and roles as they are stored at present, and what follows from them. */
@@ -63,13 +84,12 @@ export class AccessTable {
   #bootstrapHash: string | null;
   readonly #roles = new Map<string, RoleRecord>();
   readonly #tokens = new Map<string, TokenRecord>();
-  /** By the id of the token; '' is everybody where there are no rules. One whose caller is gone goes with its token. */
-  readonly #meters = new Map<string, Meter>();
-  /** By token ID, until the next change. Building them sorts every rule, and each HTTP request is a new caller. */
+  /** By token ID or identity; '' stands for everybody while access control is off. */
+  readonly #meters = new Meters();
+  /** By the list of roles, until the next change. Building them sorts every rule, and each HTTP request is a new caller. */
   readonly #rights = new Map<string, Rights>();
   #openLimit: RateLimit;
   #isStoredOn = false;
-  /** Raised by each change. */
   #version = 0;
 
   constructor(options: AccessOptions) {
@@ -87,7 +107,16 @@ export class AccessTable {
 
   /** Requests that were refused for being too many, by the name of their caller. */
   get refusals(): ReadonlyMap<string, number> {
-    return new Map(Array.from(this.#meters, ([id, { refused }]) => [this.#nameOf(id), refused]));
+    return this.#meters.refusals;
+  }
+
+  /** Each change of the rules raises it. */
+  get version(): number {
+    return this.#version;
+  }
+
+  get issuers(): Issuers {
+    return this.#options.issuers;
   }
 
   /** Only who has a token is let in. */
@@ -112,13 +141,13 @@ export class AccessTable {
       else if (found?.kind === 'token') {
         put(this.#tokens, found.name, found.record);
         if (found.record === null) this.#meters.delete(found.name);
-      }
+      } else if (found !== null) this.issuers.apply(found);
     }
     if (events.length > 0) this.#rights.clear();
     this.#version++;
   }
 
-  /** Who comes with this token, let in or not; null: with none. */
+  /** The caller with a static token, valid or not, or with none. */
   callerOf(text: string | null): Caller {
     const given = text === null ? null : parseToken(text);
     let standing: Standing | null = null;
@@ -126,7 +155,7 @@ export class AccessTable {
     const look = (): Standing => {
       if (standing !== null && version === this.#version) return standing;
       version = this.#version;
-      standing = this.#isBootstrap(text) ? bootstrap : this.#standingOf(given, text !== null);
+      standing = this.isBootstrap(text) ? bootstrap : this.#standingOf(given, text !== null);
       return standing;
     };
     const hasEnded = ({ endMs }: Standing): boolean => endMs !== null && endMs <= this.#options.nowMs();
@@ -149,46 +178,36 @@ export class AccessTable {
     };
   }
 
-  #isBootstrap(text: string | null): boolean {
+  /** What the roles of a login allow. */
+  grantOf({ identity, issuer, roles, endMs }: Login): Grant {
+    return this.#grantOf(roles, { id: identity, label: `${issuer}:*`, endMs });
+  }
+
+  isBootstrap(text: string | null): boolean {
     const hash = this.#bootstrapHash;
     return text !== null && hash !== null && tokenReadings(text).some((token) => isSameHash(hashOf(token), hash));
   }
 
   #standingOf(given: ReturnType<typeof parseToken>, isGiven: boolean): Standing {
     if (!this.isOn) {
-      const meter = this.#meterOf('', this.#openLimit);
+      const meter = this.#meters.of({ id: '', label: anyone.name }, this.#openLimit, this.#options.nowMs());
       return { name: anyone.name, rights: allRights, problem: null, endMs: null, meter };
     }
     const record = given === null ? undefined : this.#tokens.get(given.id);
     if (given === null || record === undefined || !isSameHash(given.hash, record.hash))
       return { name: 'a stranger', rights: noRights, problem: isGiven ? unknown : needed, endMs: null, meter: null };
-    const roles = record.roles.flatMap((role) => this.#roles.get(role) ?? []);
-    const rights = this.#rights.get(given.id) ?? new Rights(roles.flatMap(({ rules }) => rules));
-    this.#rights.set(given.id, rights);
-    return {
-      name: this.#nameOf(given.id),
-      author: record.name,
-      rights,
-      problem: null,
-      endMs: record.endMs,
-      meter: this.#meterOf(given.id, largestLimit(roles.map(({ limit }) => limit))),
-    };
+    const name = `${record.name} (${given.id})`;
+    const grant = this.#grantOf(record.roles, { id: given.id, label: name });
+    return { name, author: record.name, problem: null, endMs: record.endMs, ...grant };
   }
 
-  #nameOf(id: string): string {
-    return id === '' ? anyone.name : `${this.#tokens.get(id)?.name} (${id})`;
-  }
-
-  /** All connections of a caller share one. */
-  #meterOf(id: string, limit: RateLimit): Meter | null {
-    if (limit.requestsPerSecond === undefined && limit.bytesPerSecond === undefined) {
-      this.#meters.delete(id);
-      return null;
-    }
-    const meter = this.#meters.get(id) ?? new Meter();
-    meter.setLimit(limit, this.#options.nowMs());
-    this.#meters.set(id, meter);
-    return meter;
+  #grantOf(names: readonly string[], owner: MeterOwner): Grant {
+    const roles = names.flatMap((name) => this.#roles.get(name) ?? []);
+    const key = names.join();
+    const rights = this.#rights.get(key) ?? new Rights(roles.flatMap(({ rules }) => rules));
+    this.#rights.set(key, rights);
+    const limit = largestLimit(roles.map((role) => role.limit));
+    return { rights, meter: this.#meters.of(owner, limit, this.#options.nowMs()) };
   }
 }
 

@@ -1,4 +1,7 @@
+import type { Warning } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config.ts';
+import type { Issuers } from './jwt/issuers.ts';
+import type { BindingRecord } from './jwt/records.ts';
 import type { RoleRecord, TokenRecord } from './records.ts';
 
 /* Input that is valid, and so must keep working, but that is almost certainly a mistake. */
@@ -28,6 +31,31 @@ export function settingWarnings({
   if (/[\r\n]/.test(bootstrapToken ?? ''))
     warnings.push('bootstrapToken has several lines, so the CLI and the client reject it; use a token of one line');
   return warnings;
+}
+
+export function bindingWarnings({ claims }: BindingRecord): string[] {
+  const warnings = claims.flatMap(({ name, value }) => {
+    const why = placeholder.test(value) ? 'variables are not expanded' : value.includes('*') && '* is not a wildcard';
+    return why === false ? [] : `the claim ${name} must be exactly ${JSON.stringify(value)}, because ${why}`;
+  });
+  if (claims.every(({ name }) => name === 'iss' || name === 'aud'))
+    warnings.push('the binding matches every token of its issuer; with a public issuer, anybody can get one');
+  return warnings;
+}
+
+/** One warning for each issuer whose keys the node cannot fetch. */
+export function keyWarnings(issuers: Issuers, nowMs: number): Warning[] {
+  return [...issuers.byName.values()].flatMap(({ name, keys: { failure, usableUntilMs } }) => {
+    if (failure === null) return [];
+    const effect =
+      usableUntilMs > nowMs
+        ? `The last keys are used until ${new Date(usableUntilMs).toISOString().slice(0, 16)}Z.`
+        : 'Its tokens are refused.';
+    return {
+      what: `The signing keys of issuer ${name} cannot be fetched (${failure}). ${effect}`,
+      todo: "Check the provider, and the issuer's URL and CA.",
+    };
+  });
 }
 
 export interface AccessRecords {

@@ -6,6 +6,7 @@ import { KeptRules } from './kept-rules.ts';
 import { accessPrefix, roleKey } from './records.ts';
 import { Rights } from './rights.ts';
 import { AccessTable, anyone } from './table.ts';
+import { TestIssuers } from '../testing/test-issuers.ts';
 
 /** One watch of a caller whose role may watch `a/` and `b/`. The test plays the replica. */
 function watching(key: string, prefix: boolean) {
@@ -16,7 +17,12 @@ function watching(key: string, prefix: boolean) {
     watchReady: (handle) => void readied.push(handle),
   });
   const readied: RequestHandle[] = [];
-  const table = new AccessTable({ bootstrapToken: null, always: true, nowMs: () => 0 });
+  const table = new AccessTable({
+    issuers: new TestIssuers().issuers,
+    bootstrapToken: null,
+    always: true,
+    nowMs: () => 0,
+  });
   const kept = new KeptRules({ get: () => undefined, scan: () => [], submit: () => Promise.resolve() });
   void new RulesFeed(requests, kept, (changes) => table.apply(changes)).load();
   const [feed] = [...open].find(([, operation]) => 'key' in operation && operation.key === accessPrefix)!;

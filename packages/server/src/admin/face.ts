@@ -12,6 +12,7 @@ import type { ServerConfig } from '../config.ts';
 import type { Absence } from '../folder/absence.ts';
 import { expectAnswer } from '../http/bodies.ts';
 import { makeApp } from '../http/app.ts';
+import { addLoginRoute } from '../http/issuer-routes.ts';
 import { readJson } from '../http/json.ts';
 import { readParameters } from '../http/parameters.ts';
 import { HttpError } from '../http/problem.ts';
@@ -119,7 +120,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
   const app = makeApp(log, (error) => countError(error.problem.code), {
     origins,
     tls,
-    callerOf: (token) => access.table.callerOf(token),
+    callerOf: (token) => access.callerOf(token),
   });
   auditRoutes(app, access.audit, '/');
   // Whatever is added here changes something.
@@ -127,6 +128,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
     if (method !== 'GET' && method !== 'HEAD') requireOperate(raw);
   });
   addHealthRoutes(app, options);
+  addLoginRoute(app, access);
   addMemberRoutes(app, options);
   addRegionRoutes(app, options);
   addHistoryRoutes(app, options);

@@ -25,7 +25,7 @@ export interface RelayOptions {
   /** Serves a WebSocket of this node. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
   /** Whether the token and the origin of an upgrade are valid here. */
-  readonly admits: (request: IncomingMessage) => boolean;
+  readonly admits: (request: IncomingMessage) => Promise<boolean>;
   readonly members: () => readonly DirectoryEntry[];
   readonly regions: () => readonly RegionStatus[];
   readonly certificates: LiveCertificates | null;
@@ -78,16 +78,13 @@ export function addRelay(options: RelayOptions): void {
     server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
       const target = targetOf(request.url);
       const isForNode = target !== null && target.rest === '';
-      const isRelayed = isForNode && !isOwn(target);
-      if (isRelayed && options.admits(request)) {
-        tunnels.add(socket);
-        socket.on('error', () => {}).once('close', () => tunnels.delete(socket));
-        tunnel(options, target, { request, socket, head }).catch(() => socket.destroy());
-        return;
+      if (!isForNode || isOwn(target)) {
+        if (isForNode) request.url = '/';
+        return options.upgrade(request, socket, head);
       }
-      // The gateway refuses every other path.
-      if (isForNode && !isRelayed) request.url = '/';
-      options.upgrade(request, socket, head);
+      tunnels.add(socket);
+      socket.on('error', () => {}).once('close', () => tunnels.delete(socket));
+      tunnel(options, target, { request, socket, head }).catch(() => socket.destroy());
     });
   }
 }
@@ -145,6 +142,8 @@ async function tunnel(options: RelayOptions, target: Target, upgrade: IncomingUp
   const { request, socket } = upgrade;
   const closed = new AbortController();
   socket.once('close', () => closed.abort());
+  // The gateway refuses the path.
+  if (!(await options.admits(request))) return options.upgrade(request, socket, upgrade.head);
   const tls = tlsOf(options);
   const caller = { tls, accessToken: tokenOf(request.headers) ?? undefined, signal: closed.signal };
   const located = await locateNode(knownNode(options, target), caller);

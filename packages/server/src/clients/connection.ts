@@ -2,6 +2,7 @@ import {
   decodeClientFrame,
   type ClientMessage,
   type ErrorCode,
+  type FeaturesMessage,
   type HelloMessage,
   isRenewal,
   ProtocolError,
@@ -9,6 +10,7 @@ import {
   knowsLaterTypes,
   protocolVersion,
   type RefusedRequest,
+  renewalField,
   type RequestId,
   type RequestMessage,
   schemasFeature,
@@ -19,6 +21,7 @@ import {
 import { closeReason } from '@skerry/sockets';
 import type { NodeAnswer, WatchPage } from '@skerry/replica';
 import type { ClientLimits } from '../limits.ts';
+import { RenewableCaller } from '../access/caller-view.ts';
 import { anyone, type Caller } from '../access/table.ts';
 import { RequestSource, type RequestOwner } from '../open-request.ts';
 import { rejection, type OpenRequests } from '../requests.ts';
@@ -42,10 +45,12 @@ export interface ConnectionHost extends InboxHost {
   readonly limits: ClientLimits;
   readonly requests: OpenRequests;
   later(delayMs: number, run: () => void): void;
+  /** Absent if the node has no access control. */
+  readonly callerOf?: ((token: string) => Caller) | undefined;
   /** The welcome to send now. */
   welcome(): ServerMessage;
   /** The same object until its content changes. */
-  features(): ServerMessage;
+  features(): FeaturesMessage;
   /** The version of the node's applied positions; -1 is older than any. */
   seenVersion(): number;
   /** The positions that changed since `version`. */
@@ -87,8 +92,8 @@ export class ClientConnection implements RequestOwner {
   #pinged = false;
 
   constructor(socket: ClientSocket, host: ConnectionHost, heardBytes: () => number = () => 0, caller: Caller = anyone) {
-    this.#caller = caller;
-    this.#source = new RequestSource(this, caller);
+    this.#caller = caller.login == null ? caller : new RenewableCaller(caller);
+    this.#source = new RequestSource(this, this.#caller);
     this.#socket = socket;
     this.#host = host;
     this.#heardBytes = heardBytes;
@@ -169,7 +174,9 @@ export class ClientConnection implements RequestOwner {
     const features = this.#host.features();
     if (!this.#knowsAddedFields || this.#ended || features === this.#sentFeatures) return;
     this.#sentFeatures = features;
-    this.#outbox.push(features);
+    if (this.#caller instanceof RenewableCaller)
+      this.#outbox.push({ ...features, features: [...features.features, renewalField(Date.now())] });
+    else this.#outbox.push(features);
     this.#host.touched(this);
   }
 
@@ -286,6 +293,9 @@ export class ClientConnection implements RequestOwner {
       case 'dropped':
         this.#host.requests.countRejections('client', message.count);
         return;
+      case 'token':
+        this.#renewToken(message.token);
+        return;
       case 'ping':
         this.#outbox.push({ kind: 'pong', nonce: message.nonce });
         this.#outbox.flush();
@@ -312,6 +322,12 @@ export class ClientConnection implements RequestOwner {
       // Sent at the end of the turn, so that the features arrive in the same frame.
       this.#host.touched(this);
     }
+  }
+
+  #renewToken(token: string): void {
+    const { callerOf, requests } = this.#host;
+    if (callerOf !== undefined && this.#caller instanceof RenewableCaller)
+      void this.#caller.renew(callerOf(token), () => requests.rulesChanged());
   }
 
   #announceFeatures(): void {

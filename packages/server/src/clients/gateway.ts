@@ -5,12 +5,13 @@ import {
   encodeFrame,
   errorEntry,
   type ErrorCode,
+  type FeaturesMessage,
   type GoodbyeMessage,
   protocolVersion,
   type SeenMessage,
   type ServerMessage,
 } from '@skerry/protocol';
-import { closeReason } from '@skerry/sockets';
+import { closeReason, type IncomingUpgrade } from '@skerry/sockets';
 import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry, ReplicaLimits, Seen } from '@skerry/replica';
 import { WebSocketServer } from 'ws';
 import { tokenOf } from '../access/callers.ts';
@@ -105,6 +106,10 @@ export class ClientGateway implements ConnectionHost {
     return this.#options.requests;
   }
 
+  get callerOf(): ConnectionHost['callerOf'] {
+    return this.#options.callerOf;
+  }
+
   get connectionCount(): number {
     return this.#connections.size;
   }
@@ -133,6 +138,13 @@ export class ClientGateway implements ConnectionHost {
       return;
     }
     const caller = this.#options.callerOf?.(tokenOf(request.headers)) ?? anyone;
+    const verification = caller.authenticate?.();
+    if (verification == null) return this.#accept(caller, { request, socket, head });
+    socket.on('error', () => socket.destroy());
+    void verification.then(() => this.#accept(caller, { request, socket, head }));
+  }
+
+  #accept(caller: Caller, { request, socket, head }: IncomingUpgrade): void {
     const problem = caller.problem();
     if (this.#refusing && this.#absence !== null) this.#sayGoodbye(this.#absence, { request, socket, head });
     else if (this.#refusing) refuseUpgrade(socket, 'STOPPING');
@@ -176,7 +188,7 @@ export class ClientGateway implements ConnectionHost {
     this.#sendMembers();
   }
 
-  features(): ServerMessage {
+  features(): FeaturesMessage {
     return this.#members.features;
   }
 
@@ -285,10 +297,7 @@ export class ClientGateway implements ConnectionHost {
     if (this.#connections.size === 0) this.#stopChecking();
   }
 
-  #sayGoodbye(
-    goodbye: GoodbyeMessage,
-    { request, socket, head }: { readonly request: IncomingMessage; readonly socket: Duplex; readonly head: Buffer },
-  ): void {
+  #sayGoodbye(goodbye: GoodbyeMessage, { request, socket, head }: IncomingUpgrade): void {
     this.countGoodbye(goodbye.code);
     this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
       webSocket.on('error', () => webSocket.terminate());

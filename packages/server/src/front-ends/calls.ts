@@ -10,7 +10,8 @@ import {
   type FrontEndReceiver,
 } from '@skerry/protocol';
 import type { RequestHandle } from '@skerry/replica';
-import type { Caller } from '../access/table.ts';
+import { CallerView } from '../access/caller-view.ts';
+import { callerKey, type Caller } from '../access/table.ts';
 import { starting, type Absence } from '../folder/absence.ts';
 import { untilDrained } from '../poll.ts';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
@@ -60,10 +61,11 @@ export class FrontEndCalls {
 
   callerFor(caller: Caller): FrontEndCaller {
     return {
+      identity: () => caller.login?.identity ?? null,
+      authenticate: () => caller.authenticate?.() ?? null,
       problem: () => caller.problem(),
       call: (operation, deadlineMs, receiver) => this.#call(caller, { operation, timeoutMs: deadlineMs }, receiver),
-      // The prototype keeps the caller's getters live.
-      whenLimited: (overLimit) => this.callerFor(Object.create(caller, { overLimit: { value: overLimit } }) as Caller),
+      whenLimited: (overLimit) => this.callerFor(new CallerView(caller, overLimit)),
     };
   }
 
@@ -90,23 +92,29 @@ export class FrontEndCalls {
   }
 
   #call(caller: Caller, request: ClientRequest, receiver: FrontEndReceiver): FrontEndCall {
-    const { operation, timeoutMs: deadlineMs } = request;
-    const timeoutMs = deadlineMs === null ? null : Math.min(deadlineMs, quorumWaitMs);
-    const { requests, countRequest } = this.#options;
-    countRequest(operation.kind);
+    const { operation } = request;
+    this.#options.countRequest(operation.kind);
     const call = new Call(this.#options, isWatch(operation) ? this.#watches : this.#calls, receiver);
     call.waitsForChange = isWatch(operation) || (operation.kind === 'leases' && operation.waitAbove !== undefined);
     const absence = this.#refusesWatches && call.waitsForChange ? stopping : this.#absence;
+    const verification = absence === null ? caller.authenticate?.() : null;
     if (absence !== null) queueMicrotask(() => call.refuse(absence));
-    else if (isWrite(operation)) {
+    else if (verification == null) this.#open(call, caller, request);
+    else void verification.then(() => call.list && this.#open(call, caller, request));
+    return call;
+  }
+
+  #open(call: Call, caller: Caller, { operation, timeoutMs: deadlineMs }: ClientRequest): void {
+    const { requests } = this.#options;
+    const timeoutMs = deadlineMs === null ? null : Math.min(deadlineMs, quorumWaitMs);
+    if (isWrite(operation)) {
       // A front end requires a region with one partition.
-      call.write = this.#sessions.begin({ partition: 0, caller: caller.name, consistent: true });
+      call.write = this.#sessions.begin({ partition: 0, caller: callerKey(caller), consistent: true });
       call.handle = requests.open(call, { operation, id: call.write.id, timeoutMs }, caller);
     } else {
       call.deadlineMs = deadlineMs ?? undefined;
       call.handle = requests.open(call, { operation, timeoutMs }, caller);
     }
-    return call;
   }
 }
 
@@ -118,7 +126,7 @@ function isWatch({ kind }: { readonly kind: string }): boolean {
 class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   readonly #options: FrontEndCallsOptions;
   readonly #receiver: FrontEndReceiver;
-  /** Null if the call was refused before it reached the request path. */
+  /** Null until the call reaches the request path. */
   handle: RequestHandle | null = null;
   write: PooledWrite | null = null;
   waitsForChange = false;

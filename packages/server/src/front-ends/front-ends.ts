@@ -138,7 +138,7 @@ export class FrontEnds implements Face {
       limits: () => limits,
       staleReadPrefixes: () => config.staleReadPrefixes,
       isAccessControlled: () => access.isOn,
-      callerOf: (token) => this.#calls.callerFor(access.table.callerOf(token)),
+      callerOf: (token) => this.#calls.callerFor(access.callerOf(token)),
       foreignOrigin: (request) =>
         origins.senderOf(request as Asked) === 'foreign' ? foreignPage(request as Asked) : null,
       unavailable: () => this.#calls.absence?.detail ?? null,

@@ -1,11 +1,10 @@
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { auditRoutes, auditUnauthenticated, markAudited } from '../access/audit-routes.ts';
-import { callerOf, requireOperate, senderOf, setCaller } from '../access/callers.ts';
+import type { FastifyInstance } from 'fastify';
+import { auditRoutes, auditUnauthenticated } from '../access/audit-routes.ts';
+import { callerOf } from '../access/callers.ts';
 import { needsFinalization } from '../access/guard.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import {
   newToken,
-  onKey,
   roleKey,
   roleSchema,
   savedTokenSchema,
@@ -14,50 +13,31 @@ import {
   type TokenRecord,
 } from '../access/records.ts';
 import { lockoutWarnings, prefixWarnings } from '../access/warnings.ts';
+import { AccessAdmin } from './access-admin.ts';
 import type { Asking } from './asking.ts';
+import { addIssuerRoutes, addLoginRoute } from './issuer-routes.ts';
 import { readJson } from './json.ts';
 import { nameIn } from './parameters.ts';
 import { HttpError } from './problem.ts';
-import { writeSystemRecord } from './system-records.ts';
 
 const [rolesPath, tokensPath] = ['/v1/access/roles/', '/v1/access/tokens/'];
 
-/** Tokens and roles. Whoever changes them may operate; what is stored is then written by the node itself. */
+/** The routes under `/v1/access`. */
 export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: NodeAccess): void {
   const { table, audit } = access;
-
+  const admin = new AccessAdmin(asking, access);
   auditRoutes(app, audit, '/v1/access/');
   auditUnauthenticated(app, audit);
-
-  /** Throws unless the caller may administer; the rest of the request is the node's own. */
-  const enter = (request: FastifyRequest): void => {
-    if (!table.isOn)
-      throw new HttpError(
-        'FORBIDDEN',
-        'access control is off: start the nodes with --bootstrap-token, and send that token with the request',
-      );
-    requireOperate(request.raw);
-    setCaller(request.raw, null);
-  };
-  const done = ({ raw }: FastifyRequest, what: string, details: Readonly<Record<string, unknown>>): void => {
-    markAudited(raw);
-    audit.tell(senderOf(raw), what, details);
-  };
-  /** Logs them, and returns the part of the response that has them. */
-  const warn = (warnings: readonly string[]): { readonly warnings?: readonly string[] } => {
-    access.warn(warnings);
-    return warnings.length === 0 ? {} : { warnings };
-  };
-  const write = (reply: FastifyReply, key: string, record: object | null): Promise<void> =>
-    writeSystemRecord(asking, reply, { key, record });
-  /** From now on every node asks for tokens, also one that was started without any. */
-  const turnOn = (reply: FastifyReply): Promise<void> => write(reply, onKey, {});
+  addRoleRoutes(app, admin);
+  addTokenRoutes(app, admin);
+  addIssuerRoutes(app, admin);
+  addLoginRoute(app, access);
 
   app.get('/v1/access', async (request) => {
-    enter(request);
-    return { roles: access.roles(), tokens: access.tokens() };
+    admin.enter(request);
+    return { roles: access.roles(), tokens: access.tokens(), issuers: access.issuers(), bindings: access.bindings() };
   });
-  // Whoever has a token may ask what it allows.
+  // Any caller may ask what its own token allows.
   app.get('/v1/access/self', async ({ raw }) => {
     const caller = callerOf(raw);
     return {
@@ -66,11 +46,16 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
       isOn: table.isOn,
       rules: caller?.rights()?.rules ?? [],
       limit: caller?.meter()?.limit ?? {},
+      ...(caller?.login && { login: caller.login }),
     };
   });
+}
 
+function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
+  const { access } = admin;
+  const { table } = access;
   app.put(`${rolesPath}*`, async (request, reply) => {
-    enter(request);
+    admin.enter(request);
     const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
     // A node of 0.3 would ignore the whole role.
@@ -81,13 +66,12 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
       ...prefixWarnings(`role ${name}: the prefix`, prefixes),
       ...lockoutWarnings(table, { roles: new Map(table.roles).set(name, record), tokens: table.tokens }, Date.now()),
     ];
-    await write(reply, roleKey(name), record);
-    await turnOn(reply);
-    done(request, 'set a role', { role: name, ...record });
-    return { name, ...record, ...warn(warnings) };
+    await admin.store(reply, roleKey(name), record);
+    admin.audit(request, 'set a role', { role: name, ...record });
+    return { name, ...record, ...admin.warn(warnings) };
   });
   app.delete(`${rolesPath}*`, async (request, reply) => {
-    enter(request);
+    admin.enter(request);
     const name = nameIn(request.url, rolesPath);
     if (!table.roles.has(name)) throw new HttpError('NOT_FOUND', `role ${name} does not exist`);
     const users = access.tokens().filter(({ roles }) => roles.includes(name));
@@ -96,43 +80,49 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
         'BAD_REQUEST',
         `role ${name} is used by ${users.map((user) => user.name).join(', ')}: delete these tokens first`,
       );
-    await write(reply, roleKey(name), null);
-    done(request, 'deleted a role', { role: name });
+    const bindings = access.bindings().filter(({ roles }) => roles.includes(name));
+    if (bindings.length > 0)
+      throw new HttpError(
+        'BAD_REQUEST',
+        `role ${name} is used by ${bindings.map((binding) => binding.name).join(', ')}: change or delete these bindings first`,
+      );
+    await admin.delete(reply, roleKey(name));
+    admin.audit(request, 'deleted a role', { role: name });
     return { name };
   });
+}
 
+function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
+  const { table } = admin.access;
   app.post('/v1/access/tokens', async (request, reply) => {
-    enter(request);
+    admin.enter(request);
     const order = readJson(request.headers['content-type'], request.body, tokenOrderSchema);
     const nowMs = Date.now();
-    const unknown = order.roles.find((role) => !table.roles.has(role));
-    if (unknown !== undefined) throw new HttpError('BAD_REQUEST', `role ${unknown} does not exist: create it first`);
+    admin.requireRoles(order.roles);
     if (order.endMs !== null && order.endMs <= nowMs)
       throw new HttpError('BAD_REQUEST', 'endMs: must be in the future');
     const { id, text, hash } = newToken();
     const record: TokenRecord = { ...order, hash, madeMs: nowMs };
-    await write(reply, tokenKey(id), record);
-    await turnOn(reply);
-    done(request, 'made a token', { token: id, ...order });
+    await admin.store(reply, tokenKey(id), record);
+    admin.audit(request, 'made a token', { token: id, ...order });
     return reply.code(201).send({ id, ...order, token: text });
   });
   app.put(`${tokensPath}*`, async (request, reply) => {
-    enter(request);
+    admin.enter(request);
     const id = nameIn(request.url, tokensPath);
     const record = readJson(request.headers['content-type'], request.body, savedTokenSchema);
-    await write(reply, tokenKey(id), record);
-    await turnOn(reply);
-    done(request, 'restored a token', { token: id, name: record.name, roles: record.roles });
+    await admin.store(reply, tokenKey(id), record);
+    admin.audit(request, 'restored a token', { token: id, name: record.name, roles: record.roles });
     return { id, name: record.name };
   });
   app.delete(`${tokensPath}*`, async (request, reply) => {
-    enter(request);
+    admin.enter(request);
     const [id, record] = findToken(table.tokens, nameIn(request.url, tokensPath));
     const tokens = new Map([...table.tokens].filter(([other]) => other !== id));
     const warnings = lockoutWarnings(table, { roles: table.roles, tokens }, Date.now());
-    await write(reply, tokenKey(id), null);
-    done(request, 'deleted a token', { token: id, name: record.name });
-    return { id, name: record.name, ...warn(warnings) };
+    await admin.delete(reply, tokenKey(id));
+    admin.audit(request, 'deleted a token', { token: id, name: record.name });
+    return { id, name: record.name, ...admin.warn(warnings) };
   });
 }
 

@@ -71,7 +71,14 @@ export function makeApp(
     letRead(reply, origins.senderOf(request.raw));
     // Before the body, which may be whatever it likes where nobody reads it.
     if (request.is404) return answerNowhere(request, reply, problems.methods);
-    if (callerOf !== undefined) letIn(request, callerOf(tokenOf(request.headers)));
+    const caller = callerOf?.(tokenOf(request.headers));
+    const verification = request.routeOptions.config.isPublic === true ? null : caller?.authenticate?.();
+    if (verification != null) {
+      await verification;
+      // Later hooks and routes release their resources on `close`, which has passed.
+      if (reply.raw.destroyed) throw new HttpError('CONNECTION_LOST', 'the client has disconnected');
+    }
+    if (caller !== undefined) letIn(request, caller);
     requireWhole(request);
     return undefined;
   });

@@ -19,6 +19,7 @@ import {
 } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { callerOf } from '../access/callers.ts';
+import { callerKey } from '../access/table.ts';
 import { keysNamedBy } from '../access/decide.ts';
 import type { ClientLimits } from '../limits.ts';
 import type { OpenRequests } from '../requests.ts';
@@ -205,7 +206,7 @@ export class Asking {
     const { operation } = request;
     const write = this.#sessions.begin({
       partition,
-      caller: callerOf(reply.request.raw)?.name ?? '',
+      caller: callerKey(callerOf(reply.request.raw)),
       consistent: !('consistent' in operation) || operation.consistent,
     });
     const { client, sequence } = write.id;

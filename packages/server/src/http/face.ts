@@ -76,7 +76,7 @@ export class HttpApi {
       region,
       unreadMsMax: limits.httpUnreadMs,
       tls: options.tls ?? null,
-      callerOf: access && ((token) => access.table.callerOf(token)),
+      callerOf: access && ((token) => access.callerOf(token)),
       origins: options.origins ?? new Origins([]),
     });
     this.app.addHook('onRequest', async (request, reply) => this.#begin(request, reply));

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { FailedCondition, Idempotency, WriteOperation } from '@skerry/protocol';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { tokenOf } from '../access/callers.ts';
+import { callerOf, tokenOf } from '../access/callers.ts';
 import { readQuery } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
@@ -31,7 +31,9 @@ export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions):
   if (key === '') throw new HttpError('BAD_REQUEST', 'Idempotency-Key is empty; send a unique value, such as a UUID');
   const { target, keepMs } = options;
   reply.header('skerry-idempotency', 'honored');
-  const name = digest([tokenOf(request.headers), target, key]);
+  const identity = callerOf(request.raw)?.login?.identity;
+  // An identity is wrapped, so that no token's text can equal it.
+  const name = digest([identity === undefined ? tokenOf(request.headers) : { identity }, target, key]);
   return { name, fingerprint: fingerprintOf(request), keepMs, mode: 'write' };
 }
 

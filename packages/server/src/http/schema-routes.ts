@@ -11,11 +11,11 @@ import {
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { auditRoutes } from '../access/audit-routes.ts';
-import { callerOf, requireOperate, setCaller } from '../access/callers.ts';
+import { requireOperate, rightsOf, setCaller } from '../access/callers.ts';
 import { needsFinalization } from '../access/guard.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import { schemaPrefix } from '../access/records.ts';
-import { noRights, type Rights } from '../access/rights.ts';
+import { type Rights } from '../access/rights.ts';
 import { pollUntil } from '../poll.ts';
 import { patternProblem, prefixesOf } from '../schemas/key-patterns.ts';
 import { SchemaTable } from '../schemas/schema-table.ts';
@@ -70,7 +70,7 @@ export class SchemaRoutes {
 
   #list(request: FastifyRequest): HttpSchemasResponse {
     readParameters(request.url, []);
-    const rights = rightsOf(request);
+    const rights = rightsOf(request.raw);
     return {
       schemas: this.#table
         .all()
@@ -86,7 +86,7 @@ export class SchemaRoutes {
 
   #find(request: FastifyRequest, name: string): Schema {
     const stored = this.#table.get(name);
-    const schema = stored === undefined ? null : visiblePart(stored, rightsOf(request));
+    const schema = stored === undefined ? null : visiblePart(stored, rightsOf(request.raw));
     if (schema === null) throw new HttpError('NOT_FOUND', `schema ${name} does not exist`);
     return schema;
   }
@@ -101,7 +101,7 @@ export class SchemaRoutes {
     if (this.#table.size >= schemasMax && this.#table.get(name) === undefined)
       throw new HttpError('LIMIT_EXCEEDED', `a cluster can have at most ${schemasMax} schemas; delete one first`);
     await this.#requireUsable(reply, schema);
-    const rights = rightsOf(request);
+    const rights = rightsOf(request.raw);
     setCaller(request.raw, null);
     if (!allowExisting) await this.#requireNoViolation(reply, schema, rights);
     await writeSystemRecord(this.#options.asking, reply, { key: schemaPrefix + name, record });
@@ -166,7 +166,7 @@ export class SchemaRoutes {
     } = readParameters(request.url, ['schema', 'after', 'consistent']);
     const named = name === undefined ? null : this.#table.get(this.#find(request, name).name);
     const only = named == null ? undefined : new SchemaTable([named]);
-    const rights = rightsOf(request);
+    const rights = rightsOf(request.raw);
     const patterns = (only ?? this.#table).all().flatMap(({ keys }) => keys);
     const prefixes = prefixesOf(patterns).flatMap((prefix) => rights.under('read', prefix));
     return checkStoredPage(reply, { ...this.#options, only, prefixes, after, consistent });
@@ -201,10 +201,6 @@ function textOf(schema: object | string | boolean | null): string | null {
   } catch {
     throw new HttpError('BAD_REQUEST', 'the schema cannot be used: it is nested too deeply');
   }
-}
-
-function rightsOf({ raw }: FastifyRequest): Rights {
-  return callerOf(raw)?.rights() ?? noRights;
 }
 
 /** A pattern is part of key names, so a caller sees only those that can match keys which it may read. */

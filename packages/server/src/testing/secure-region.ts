@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { clientId, utf8Decode, utf8Encode } from '@skerry/base';
 import { isWrite, type Answer, type RequestMessage, type WriteId } from '@skerry/protocol';
 import type { RunningServer } from '../server.ts';
+import type { KeyServer } from './key-server.ts';
 import { TestRegion } from './region.ts';
 import { TestClient } from './test-client.ts';
 import { until } from './until.ts';
@@ -91,11 +92,27 @@ export class SecureRegion {
     await this.http(`PUT /v1/access/roles/${name}`, { body: { rules } });
     const { body } = await this.http('POST /v1/access/tokens', { body: { name, roles: [name], endMs: null } });
     const token = String(body['token']);
+    await this.#untilAccepted(token);
+    return token;
+  }
+
+  /** Trusts the provider as `corp`, and grants its group `shop` the role `shop` with these rules, on every node. */
+  async trust(provider: KeyServer, rules: readonly object[]): Promise<void> {
+    await this.http('PUT /v1/access/roles/shop', { body: { rules } });
+    await until('the cluster is finalized', async () => {
+      const body = { url: provider.url, audience: 'skerry' };
+      return (await this.http('PUT /v1/access/issuers/corp', { body })).body['code'] !== 'UPGRADE_FIRST';
+    });
+    const body = { issuer: 'corp', claims: [{ name: 'groups', value: 'shop' }], roles: ['shop'] };
+    await this.http('PUT /v1/access/bindings/shop', { body });
+    await this.#untilAccepted(await provider.sign());
+  }
+
+  async #untilAccepted(token: string): Promise<void> {
     for (const { server } of this.region.running()) {
       const init = { headers: { authorization: `Bearer ${token}`, connection: 'close' } };
-      await until(`every node knows ${name}`, async () => (await fetch(`${server.adminUrl}/status`, init)).ok);
+      await until('every node accepts the token', async () => (await fetch(`${server.adminUrl}/status`, init)).ok);
     }
-    return token;
   }
 
   async connect(token: string, server = this.server): Promise<TokenClient> {

@@ -1,5 +1,11 @@
 import type { RegionId } from '@skerry/base';
-import { encodeFrame, protocolVersion, type SeenMessage, type ServerMessage } from '@skerry/protocol';
+import {
+  encodeFrame,
+  protocolVersion,
+  type FeaturesMessage,
+  type SeenMessage,
+  type ServerMessage,
+} from '@skerry/protocol';
 import type { Answer, Effects } from '@skerry/replica';
 import { defaultLimits } from '@skerry/replica';
 import {
@@ -88,7 +94,7 @@ export class Front implements ConnectionHost {
     }
   }
 
-  features(): ServerMessage {
+  features(): FeaturesMessage {
     return this.#members.features;
   }
 

@@ -1,0 +1,34 @@
+import { expect, test } from 'vitest';
+import { isProtectedUrl, loginScopes, loginTokens } from './login.ts';
+
+const issuer = { name: 'corp', url: 'https://login.example.com', audience: 'skerry', clientId: 'cli' };
+const jwt = (claims: object): string => `eyJ9.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.x`;
+
+test.each([
+  ['https://login.example.com/realms/a', true],
+  ['http://127.0.0.1:8080', true],
+  ['http://[::1]/a', true],
+  ['http://localhost', true],
+  ['http://login.example.com', false],
+  ['http://localhost.example.com', false],
+  ['http://127.0.0.1.example.com', false],
+  ['http://127.0.0.1@example.com', false],
+  ['https://user:secret@example.com', false],
+  ['file:///etc/passwd', false],
+])('%s is protected: %s', (url, expected) => {
+  expect(isProtectedUrl(url)).toBe(expected);
+});
+
+test("a login requests the issuer's scopes, or the usual ones that the provider lists", () => {
+  expect(loginScopes(issuer, ['openid', 'email', 'phone'])).toEqual(['openid', 'email']);
+  expect(loginScopes({ ...issuer, scopes: ['teams'] }, ['email'])).toEqual(['openid', 'teams']);
+});
+
+test('a login uses the token that has the audience, and keeps a refresh token that was not rotated', () => {
+  const [forCli, forSkerry] = [jwt({ aud: 'cli', exp: 3_600 }), jwt({ aud: ['other', 'skerry'], exp: 3_600 })];
+  const now = { nowMs: 0, refreshToken: 'old' };
+  const expected = { token: forSkerry, refreshToken: 'old', refreshAtMs: 3_300_000, expiresAtMs: 3_600_000 };
+  expect(loginTokens(issuer, { id_token: forCli, access_token: forSkerry }, now)).toEqual(expected);
+  expect(loginTokens(issuer, { id_token: forSkerry, access_token: 'opaque' }, now)).toEqual(expected);
+  expect(() => loginTokens(issuer, { id_token: forCli, access_token: 'opaque' }, now)).toThrow('audience "skerry"');
+});

@@ -1,0 +1,144 @@
+import { compactVerify, createLocalJWKSet } from 'jose';
+import { algorithms, type Jwt } from './jwt.ts';
+import type { KeptKeys } from './kept-keys.ts';
+import type { IssuerRecord, SigningKey } from './records.ts';
+
+export interface KeysHost {
+  readonly nowMs: () => number;
+  readonly fetchKeys: (issuer: IssuerRecord, signal: AbortSignal) => Promise<readonly SigningKey[]>;
+  readonly kept: Pick<KeptKeys, 'read' | 'save'>;
+  /** Fetching has begun to fail, fails in another way, or works again (`failure` is null). */
+  readonly onFailure: (issuer: string, failure: string | null) => void;
+}
+
+export const keepKeysMsDefault: number = 7 * 86_400_000;
+const refreshEveryMs = 600_000;
+const retryEveryMs = 30_000;
+/** Tokens with unknown keys can cause this many fetches in a row, and then one per interval. */
+const demandBurst = 3;
+const demandEveryMs = 10_000;
+
+interface Key {
+  readonly id: string | undefined;
+  readonly resolve: ReturnType<typeof createLocalJWKSet>;
+}
+
+/** The signing keys of one issuer on one node. It refreshes them periodically and on demand, and keeps the last ones during an outage. */
+export class IssuerKeys {
+  readonly #name: string;
+  readonly #record: IssuerRecord;
+  readonly #host: KeysHost;
+  readonly #stopped = new AbortController();
+  /** By fingerprint. */
+  #keys: ReadonlyMap<string, Key> = new Map();
+  #fetchedMs: number | null = null;
+  #fetch: Promise<void> | null = null;
+  #timer: NodeJS.Timeout | undefined;
+  /** The time at which the whole burst of fetches is available again. */
+  #demandPaidMs = 0;
+  #isDemandPending = false;
+  /** Why the last fetch failed; null if it succeeded. */
+  failure: string | null = null;
+
+  constructor(name: string, record: IssuerRecord, host: KeysHost) {
+    this.#name = name;
+    this.#record = record;
+    this.#host = host;
+    if (record.jwks !== undefined) {
+      this.#use(record.jwks.keys);
+      return;
+    }
+    const kept = host.kept.read(name);
+    if (kept?.url === record.url) {
+      this.#use(kept.jwks.keys);
+      this.#fetchedMs = kept.fetchedMs;
+    }
+    void this.#refresh();
+  }
+
+  /** The node trusts its keys until this time. */
+  get usableUntilMs(): number {
+    if (this.#record.jwks !== undefined) return Infinity;
+    return this.#fetchedMs === null ? 0 : this.#fetchedMs + (this.#record.keepKeysMs ?? keepKeysMsDefault);
+  }
+
+  /** Whether the key with this fingerprint is still trusted. */
+  has(fingerprint: string): boolean {
+    return this.#keys.has(fingerprint) && this.#host.nowMs() < this.usableUntilMs;
+  }
+
+  /** The fingerprint of the trusted key that signed the token; null if none did. */
+  async signerOf({ text, keyId }: Jwt): Promise<string | null> {
+    for (const [fingerprint, { id, resolve }] of this.#keys) {
+      if ((keyId !== undefined && id !== keyId) || !this.has(fingerprint)) continue;
+      if ((await compactVerify(text, resolve, { algorithms }).catch(() => null)) !== null) return fingerprint;
+    }
+    return null;
+  }
+
+  /** Fetches the keys unless they include `keyId`. Above the rate limit it resolves at once, and fetches as soon as it may. */
+  async lookFor(keyId: string | undefined): Promise<void> {
+    // A fetch that is in progress may have begun before the key was published.
+    if (!this.#knows(keyId)) await this.#fetch;
+    if (this.#knows(keyId) || this.#record.jwks !== undefined) return;
+    if (this.#fetch !== null) return this.#fetch;
+    if (this.#isDemandPending) return;
+    const nowMs = this.#host.nowMs();
+    // The upper bound keeps a clock that was set back from blocking fetches.
+    const paidMs = Math.min(Math.max(this.#demandPaidMs, nowMs), nowMs + demandBurst * demandEveryMs);
+    this.#demandPaidMs = paidMs + demandEveryMs;
+    const waitMs = this.#demandPaidMs - demandBurst * demandEveryMs - nowMs;
+    if (waitMs <= 0) return this.#refresh();
+    this.#isDemandPending = true;
+    this.#refreshAfter(waitMs);
+  }
+
+  /** Resolves when no fetch is in progress. */
+  async settled(): Promise<void> {
+    await this.#fetch;
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    clearTimeout(this.#timer);
+  }
+
+  #knows(keyId: string | undefined): boolean {
+    return (
+      keyId !== undefined && [...this.#keys].some(([fingerprint, { id }]) => id === keyId && this.has(fingerprint))
+    );
+  }
+
+  #use(keys: readonly SigningKey[]): void {
+    this.#keys = new Map(
+      keys.map((key) => [JSON.stringify(key), { id: key.kid, resolve: createLocalJWKSet({ keys: [key] }) }]),
+    );
+  }
+
+  #refresh(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#isDemandPending = false;
+    return (this.#fetch ??= this.#host.fetchKeys(this.#record, this.#stopped.signal).then(
+      (keys) => this.#fetched(keys, null),
+      (error: unknown) => this.#fetched(null, (error as Error).message),
+    ));
+  }
+
+  #fetched(keys: readonly SigningKey[] | null, failure: string | null): void {
+    this.#fetch = null;
+    if (this.#stopped.signal.aborted) return;
+    if (keys !== null) {
+      this.#use(keys);
+      this.#fetchedMs = this.#host.nowMs();
+      this.#host.kept.save(this.#name, { url: this.#record.url, fetchedMs: this.#fetchedMs, jwks: { keys } });
+    }
+    if (failure !== this.failure) this.#host.onFailure(this.#name, failure);
+    this.failure = failure;
+    this.#refreshAfter(keys === null ? retryEveryMs : refreshEveryMs);
+  }
+
+  #refreshAfter(delayMs: number): void {
+    clearTimeout(this.#timer);
+    if (!this.#stopped.signal.aborted) this.#timer = setTimeout(() => void this.#refresh(), delayMs).unref();
+  }
+}

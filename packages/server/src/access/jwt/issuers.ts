@@ -1,0 +1,155 @@
+import { compareText } from '@skerry/base';
+import { hashOf, type AccessRecord } from '../records.ts';
+import { BindingIndex } from './bindings.ts';
+import { quote, valuesAt, claimAt } from './claims.ts';
+import { IssuerKeys, type KeysHost } from './issuer-keys.ts';
+import { timeRefusal, type Jwt, type Refusal } from './jwt.ts';
+import type { BindingRecord, IssuerRecord } from './records.ts';
+
+export interface Issuer {
+  readonly name: string;
+  readonly record: IssuerRecord;
+  readonly keys: IssuerKeys;
+}
+
+/** The issuer and the fingerprint of the key that verified a token. */
+export interface Signature {
+  readonly issuer: string;
+  readonly key: string;
+}
+
+/** The holder of a valid JWT. */
+export interface Login {
+  readonly issuer: string;
+  readonly subject: string;
+  /** Stands for the issuer and the subject. */
+  readonly identity: string;
+  /** The issuer and the name claim. It is readable, but need not be unique or lasting. */
+  readonly author: string;
+  readonly roles: readonly string[];
+  readonly endMs: number;
+}
+
+const nameLengthMax = 256;
+
+/** The stored issuers and bindings, and the checks of a JWT against them. Only {@link verify} is asynchronous. */
+export class Issuers {
+  readonly #host: KeysHost;
+  readonly #issuers = new Map<string, Issuer>();
+  readonly #bindings = new Map<string, BindingRecord>();
+  /** By issuer, until the next change of a binding. */
+  readonly #indexes = new Map<string, BindingIndex>();
+
+  constructor(host: KeysHost) {
+    this.#host = host;
+  }
+
+  get byName(): ReadonlyMap<string, Issuer> {
+    return this.#issuers;
+  }
+
+  get bindings(): ReadonlyMap<string, BindingRecord> {
+    return this.#bindings;
+  }
+
+  apply({ kind, name, record }: AccessRecord): void {
+    if (kind === 'binding') {
+      if (record === null) this.#bindings.delete(name);
+      else this.#bindings.set(name, record);
+      this.#indexes.clear();
+    } else if (kind === 'issuer') {
+      this.#issuers.get(name)?.keys.stop();
+      if (record !== null) this.#issuers.set(name, { name, record, keys: new IssuerKeys(name, record, this.#host) });
+      else if (this.#issuers.delete(name)) this.#host.kept.save(name, null);
+    }
+  }
+
+  stop(): void {
+    for (const { keys } of this.#issuers.values()) keys.stop();
+  }
+
+  /** Checks the signature. The cheap checks come first, so that only a plausible token can cause a fetch. It never rejects. */
+  async verify(jwt: Jwt): Promise<Signature | Refusal> {
+    const issuers = this.#issuersOf(jwt);
+    if ('reason' in issuers) return issuers;
+    const known = await signatureOf(jwt, issuers);
+    if (known !== null) return known;
+    await Promise.all(issuers.map(({ keys }) => keys.lookFor(jwt.keyId)));
+    return (await signatureOf(jwt, issuers)) ?? this.#unverified(jwt, issuers);
+  }
+
+  /** What a verified token is worth under the current records. Its roles are empty if no binding matches. */
+  loginOf(jwt: Jwt, signature: Signature): Login | Refusal {
+    const issuers = this.#issuersOf(jwt);
+    if ('reason' in issuers) return issuers;
+    const issuer = issuers.find(({ name, keys }) => name === signature.issuer && keys.has(signature.key));
+    if (issuer === undefined) return this.#unverified(jwt, issuers);
+    const { claims } = jwt;
+    const { url, nameClaim = 'sub' } = issuer.record;
+    const subject = claims['sub'];
+    const [name = ''] = valuesAt(claims, nameClaim);
+    if (typeof subject !== 'string' || subject === '' || name === '') {
+      const missing = name === '' ? nameClaim : 'sub';
+      const detail = `the claim ${missing} must name the caller, but it is ${quote(claimAt(claims, missing))}`;
+      return { reason: 'claim', detail };
+    }
+    return {
+      issuer: issuer.name,
+      subject: printable(subject),
+      // Two Kubernetes clusters can share a URL, and a name can be given to another provider.
+      identity: `jwt:${hashOf(JSON.stringify([issuer.name, url, subject])).slice(0, 32)}`,
+      author: `${issuer.name}:${printable(name)}`,
+      roles: this.#indexOf(issuer.name).rolesOf(claims),
+      endMs: (claims['exp'] as number) * 1_000,
+    };
+  }
+
+  /** Whether the key of a signature is still trusted. A refresh can remove it, and an outage can outlast it. */
+  trusts({ issuer, key }: Signature): boolean {
+    return this.#issuers.get(issuer)?.keys.has(key) === true;
+  }
+
+  /** The issuers that the token claims to be from and for, if it is within its time. */
+  #issuersOf({ claims }: Jwt): readonly Issuer[] | Refusal {
+    const named = [...this.#issuers.values()].filter(({ record }) => record.url === claims['iss']);
+    if (named.length === 0)
+      return { reason: 'issuer', detail: `no issuer has the token's URL, ${quote(claims['iss'])}` };
+    const audiences = [claims['aud']].flat();
+    const issuers = named.filter(({ record }) => audiences.includes(record.audience));
+    if (issuers.length > 0)
+      return timeRefusal(claims, this.#host.nowMs()) ?? issuers.toSorted((a, b) => compareText(a.name, b.name));
+    const expected = named.map(({ name, record }) => `issuer ${name} requires ${quote(record.audience)}`);
+    return { reason: 'audience', detail: `the audience is ${quote(claims['aud'])}, but ${expected.join(', and ')}` };
+  }
+
+  #unverified({ keyId }: Jwt, issuers: readonly Issuer[]): Refusal {
+    const names = issuers.map(({ name }) => name).join(' or ');
+    const failure = issuers.find(({ keys }) => keys.failure !== null)?.keys.failure;
+    const cause = failure == null ? '' : `; the last fetch of the keys failed: ${failure}`;
+    if (issuers.every(({ keys }) => keys.usableUntilMs <= this.#host.nowMs()))
+      return { reason: 'keys', detail: `the node has no current keys of issuer ${names}${cause}` };
+    const detail = `no key of issuer ${names} verifies the signature (key ID: ${quote(keyId)})${cause}`;
+    return { reason: 'signature', detail };
+  }
+
+  #indexOf(issuer: string): BindingIndex {
+    const index =
+      this.#indexes.get(issuer) ??
+      new BindingIndex([...this.#bindings.values()].filter((binding) => binding.issuer === issuer));
+    this.#indexes.set(issuer, index);
+    return index;
+  }
+}
+
+async function signatureOf(jwt: Jwt, issuers: readonly Issuer[]): Promise<Signature | null> {
+  for (const { name, keys } of issuers) {
+    const key = await keys.signerOf(jwt);
+    if (key !== null) return { issuer: name, key };
+  }
+  return null;
+}
+
+/** Users often choose their own name at a provider, and it ends up in terminals and in stored records. */
+function printable(text: string): string {
+  return text.slice(0, nameLengthMax).replaceAll(/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu, '\ufffd');
+}

@@ -1,0 +1,115 @@
+import type { Meter } from '../rate-limit.ts';
+import type { Rights } from '../rights.ts';
+import type { AccessTable, Caller, Grant } from '../table.ts';
+import { quote } from './claims.ts';
+import type { Login, Signature } from './issuers.ts';
+import { problemOf, type Jwt, type Refusal } from './jwt.ts';
+
+export interface JwtCallerHost {
+  readonly table: AccessTable;
+  readonly nowMs: () => number;
+  /** A verification has ended. `refusal` is null if the token was accepted. */
+  readonly onVerified: (refusal: Refusal | null) => void;
+}
+
+interface LoginGrant extends Grant {
+  readonly login: Login;
+  readonly signature: Signature;
+}
+
+const unverified: Refusal = { reason: 'signature', detail: 'the token has not been verified yet' };
+
+/** The caller with a JWT. Its signature is verified once. Everything else is checked again after each change of the rules. */
+export class JwtCaller implements Caller {
+  readonly #jwt: Jwt | Refusal;
+  readonly #host: JwtCallerHost;
+  /** Stands in while access control is off. */
+  readonly #open: Caller;
+  #signature: Signature | Refusal = unverified;
+  #verification: Promise<void> | null = null;
+  #grant: LoginGrant | Refusal = unverified;
+  /** The version of the rules from which `#grant` follows. */
+  #version = -1;
+  /** The last login that the token had. It still names the caller after the token has lost its rights. */
+  #login: Login | null = null;
+
+  constructor(jwt: Jwt | Refusal, host: JwtCallerHost) {
+    this.#jwt = jwt;
+    this.#host = host;
+    this.#open = host.table.callerOf(null);
+  }
+
+  get name(): string {
+    const { login } = this;
+    if (login === null) return this.#open.name;
+    return login.author === `${login.issuer}:${login.subject}` ? login.author : `${login.author} (${login.subject})`;
+  }
+
+  get author(): string | null {
+    return this.login?.author ?? null;
+  }
+
+  get login(): Login | null {
+    if (!this.#host.table.isOn) return null;
+    this.#current();
+    return this.#login;
+  }
+
+  /** Why the token is refused at present; null if it is accepted. */
+  get refusal(): Refusal | null {
+    const grant = this.#current();
+    return 'reason' in grant ? grant : null;
+  }
+
+  /** A refused token is verified again on each attempt, because its issuer, its key or its time may have come since. */
+  authenticate(): Promise<void> | null {
+    return this.problem() === null ? null : (this.#verification ??= this.#verify());
+  }
+
+  rights(): Rights | null {
+    if (!this.#host.table.isOn) return this.#open.rights();
+    const grant = this.#current();
+    return 'reason' in grant ? null : grant.rights;
+  }
+
+  problem(): string | null {
+    const refusal = this.#host.table.isOn ? this.refusal : null;
+    return refusal && problemOf(refusal.reason);
+  }
+
+  meter(): Meter | null {
+    if (!this.#host.table.isOn) return this.#open.meter();
+    const grant = this.#current();
+    return 'reason' in grant ? null : grant.meter;
+  }
+
+  async #verify(): Promise<void> {
+    const jwt = this.#jwt;
+    this.#signature = await ('reason' in jwt ? Promise.resolve(jwt) : this.#host.table.issuers.verify(jwt));
+    this.#verification = null;
+    this.#version = -1;
+    this.#host.onVerified(this.refusal);
+  }
+
+  #current(): LoginGrant | Refusal {
+    const { table, nowMs } = this.#host;
+    const grant = this.#grant;
+    const hasLapsed = !('reason' in grant) && (grant.login.endMs <= nowMs() || !table.issuers.trusts(grant.signature));
+    if (this.#version === table.version && !hasLapsed) return grant;
+    this.#version = table.version;
+    return (this.#grant = this.#evaluate());
+  }
+
+  #evaluate(): LoginGrant | Refusal {
+    const [jwt, signature] = [this.#jwt, this.#signature];
+    if ('reason' in jwt) return jwt;
+    if ('reason' in signature) return signature;
+    const { table } = this.#host;
+    const login = table.issuers.loginOf(jwt, signature);
+    if ('reason' in login) return login;
+    this.#login = login;
+    if (login.roles.length > 0) return { login, signature, ...table.grantOf(login) };
+    const detail = `no binding of issuer ${login.issuer} matches the claims of ${quote(login.subject)}`;
+    return { reason: 'binding', detail };
+  }
+}

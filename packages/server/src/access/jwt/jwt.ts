@@ -1,0 +1,80 @@
+import { decodeJwt, decodeProtectedHeader } from 'jose';
+import { quote, type Claims } from './claims.ts';
+
+/** A parsed token. Nothing in it is verified. */
+export interface Jwt {
+  readonly text: string;
+  readonly algorithm: string;
+  readonly keyId: string | undefined;
+  readonly claims: Claims;
+}
+
+/** What the caller is told. It reveals nothing of the cluster's settings. */
+const summaries = {
+  malformed: 'it is malformed',
+  algorithm: 'its algorithm is not an asymmetric one',
+  issuer: 'its issuer is unknown',
+  audience: 'it has the wrong audience',
+  expired: 'it has expired',
+  early: 'it is not valid yet',
+  claim: 'a required claim is missing',
+  keys: 'the node has no current signing keys of its issuer',
+  signature: 'no signing key of its issuer verifies it',
+  binding: 'no binding matches its claims',
+} as const;
+
+export type RefusalReason = keyof typeof summaries;
+
+export interface Refusal {
+  readonly reason: RefusalReason;
+  /** For the operator. */
+  readonly detail: string;
+}
+
+export function problemOf(reason: RefusalReason): string {
+  return `the JWT was refused: ${summaries[reason]}`;
+}
+
+/** A symmetric algorithm would let a public key act as the secret. */
+export const algorithms: string[] = [
+  ...['RS', 'PS', 'ES'].flatMap((family) => ['256', '384', '512'].map((bits) => family + bits)),
+  'EdDSA',
+  'Ed25519',
+];
+
+/** The limit of HTTP headers, too. */
+const lengthMax = 16_384;
+/** For `nbf` and `iat`. An expiry has no tolerance. */
+const clockSkewMsMax = 60_000;
+
+export function parseJwt(text: string): Jwt | Refusal {
+  if (text.length > lengthMax)
+    return { reason: 'malformed', detail: `the token has ${text.length} characters, the limit is ${lengthMax}` };
+  try {
+    const { alg = '', kid } = decodeProtectedHeader(text);
+    const claims = decodeJwt(text);
+    if (algorithms.includes(alg)) return { text, algorithm: alg, keyId: kid, claims };
+    return { reason: 'algorithm', detail: `the algorithm is ${quote(alg)}, but only asymmetric ones are accepted` };
+  } catch {
+    return { reason: 'malformed', detail: 'the token is not a JWT: it needs a header, claims and a signature' };
+  }
+}
+
+/** Checks `exp`, `nbf` and `iat`. */
+export function timeRefusal(claims: Claims, nowMs: number): Refusal | null {
+  for (const name of ['exp', 'nbf', 'iat']) {
+    const seconds = claims[name];
+    if (seconds === undefined && name !== 'exp') continue;
+    if (typeof seconds !== 'number' || Number.isNaN(new Date(seconds * 1_000).getTime()))
+      return { reason: 'claim', detail: `the claim ${name} must be a time in seconds, but it is ${quote(seconds)}` };
+    const time = (): string => new Date(seconds * 1_000).toISOString();
+    if (name === 'exp' && seconds * 1_000 <= nowMs)
+      return { reason: 'expired', detail: `the token expired at ${time()}` };
+    if (name !== 'exp' && seconds * 1_000 > nowMs + clockSkewMsMax)
+      return {
+        reason: 'early',
+        detail: `the claim ${name} is ${time()}, more than a minute ahead of the node's clock`,
+      };
+  }
+  return null;
+}

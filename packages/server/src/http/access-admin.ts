@@ -1,0 +1,56 @@
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { markAudited } from '../access/audit-routes.ts';
+import { requireOperate, senderOf, setCaller } from '../access/callers.ts';
+import type { NodeAccess } from '../access/node-access.ts';
+import { onKey } from '../access/records.ts';
+import type { Asking } from './asking.ts';
+import { HttpError } from './problem.ts';
+import { writeSystemRecord } from './system-records.ts';
+
+/** The steps that all routes share which administer access rules. */
+export class AccessAdmin {
+  readonly access: NodeAccess;
+  readonly #asking: Asking;
+
+  constructor(asking: Asking, access: NodeAccess) {
+    this.#asking = asking;
+    this.access = access;
+  }
+
+  /** Throws unless the caller may operate. The rest of the request is the node's own. */
+  enter({ raw }: FastifyRequest): void {
+    if (!this.access.isOn)
+      throw new HttpError(
+        'FORBIDDEN',
+        'access control is off: start the nodes with --bootstrap-token, and send that token with the request',
+      );
+    requireOperate(raw);
+    setCaller(raw, null);
+  }
+
+  requireRoles(roles: readonly string[]): void {
+    const unknown = roles.find((role) => !this.access.table.roles.has(role));
+    if (unknown !== undefined) throw new HttpError('BAD_REQUEST', `role ${unknown} does not exist: create it first`);
+  }
+
+  /** From now on, every node requires tokens, even one that was started without a bootstrap token. */
+  async store(reply: FastifyReply, key: string, record: object): Promise<void> {
+    await writeSystemRecord(this.#asking, reply, { key, record });
+    await writeSystemRecord(this.#asking, reply, { key: onKey, record: {} });
+  }
+
+  delete(reply: FastifyReply, key: string): Promise<void> {
+    return writeSystemRecord(this.#asking, reply, { key, record: null });
+  }
+
+  audit({ raw }: FastifyRequest, what: string, details: Readonly<Record<string, unknown>>): void {
+    markAudited(raw);
+    this.access.audit.tell(senderOf(raw), what, details);
+  }
+
+  /** Logs the warnings, and returns the part of the response that has them. */
+  warn(warnings: readonly string[]): { readonly warnings?: readonly string[] } {
+    this.access.warn(warnings);
+    return warnings.length === 0 ? {} : { warnings };
+  }
+}

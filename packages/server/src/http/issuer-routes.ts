@@ -1,0 +1,101 @@
+import { loginPath } from '@skerry/protocol';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { z } from 'zod';
+import { needsFinalization } from '../access/guard.ts';
+import { explain } from '../access/jwt/explain.ts';
+import { bindingSchema, issuerSchema, type IssuerRecord } from '../access/jwt/records.ts';
+import type { NodeAccess } from '../access/node-access.ts';
+import { bindingKey, issuerKey } from '../access/records.ts';
+import { bindingWarnings } from '../access/warnings.ts';
+import type { AccessAdmin } from './access-admin.ts';
+import { readJson } from './json.ts';
+import { nameIn } from './parameters.ts';
+import { HttpError } from './problem.ts';
+
+const [issuersPath, bindingsPath] = ['/v1/access/issuers/', '/v1/access/bindings/'];
+const explainSchema = z.strictObject({ token: z.string() });
+
+/** Tells a caller that has no token yet where to get one. */
+export function addLoginRoute(app: FastifyInstance, access: NodeAccess): void {
+  app.get(loginPath, { config: { isPublic: true } }, async () => {
+    if (!access.isKnown) throw new HttpError('NO_LEADER', 'the node is not ready yet');
+    return access.loginOptions();
+  });
+}
+
+/** Issuers, bindings, and the explanation of a JWT. */
+export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void {
+  const { access } = admin;
+  const { issuers } = access.table;
+  app.put(`${issuersPath}*`, async (request, reply) => {
+    const { name, record } = readRecord(admin, request, { path: issuersPath, schema: issuerSchema });
+    requireDistinct(access, name, record);
+    await admin.store(reply, issuerKey(name), record);
+    const { jwks, ca, ...settings } = record;
+    const keyIds = jwks?.keys.map(({ kid }) => kid ?? null);
+    admin.audit(request, 'set an issuer', { issuer: name, ...settings, keyIds, hasCa: ca !== undefined });
+    const keys = issuers.byName.get(name)?.keys;
+    await keys?.settled();
+    const warnings = keys?.failure == null ? {} : { warnings: [`cannot fetch the signing keys: ${keys.failure}`] };
+    return { name, ...record, ...warnings };
+  });
+  app.delete(`${issuersPath}*`, async (request, reply) => {
+    admin.enter(request);
+    const name = nameIn(request.url, issuersPath);
+    if (!issuers.byName.has(name)) throw new HttpError('NOT_FOUND', `issuer ${name} does not exist`);
+    // Its bindings are no obstacle, because deleting an issuer can be urgent.
+    await admin.delete(reply, issuerKey(name));
+    admin.audit(request, 'deleted an issuer', { issuer: name });
+    const left = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
+    const warning = `these bindings remain, and would apply to a new issuer named ${name}: ${left.join(', ')}`;
+    return { name, ...admin.warn(left.length === 0 ? [] : [warning]) };
+  });
+
+  app.put(`${bindingsPath}*`, async (request, reply) => {
+    const { name, record } = readRecord(admin, request, { path: bindingsPath, schema: bindingSchema });
+    if (!issuers.byName.has(record.issuer))
+      throw new HttpError('BAD_REQUEST', `issuer ${record.issuer} does not exist: create it first`);
+    admin.requireRoles(record.roles);
+    await admin.store(reply, bindingKey(name), record);
+    admin.audit(request, 'set a binding', { binding: name, ...record });
+    return { name, ...record, ...admin.warn(bindingWarnings(record)) };
+  });
+  app.delete(`${bindingsPath}*`, async (request, reply) => {
+    admin.enter(request);
+    const name = nameIn(request.url, bindingsPath);
+    if (!issuers.bindings.has(name)) throw new HttpError('NOT_FOUND', `binding ${name} does not exist`);
+    await admin.delete(reply, bindingKey(name));
+    admin.audit(request, 'deleted a binding', { binding: name });
+    return { name };
+  });
+
+  app.post('/v1/access/explain', async (request) => {
+    admin.enter(request);
+    const { token } = readJson(request.headers['content-type'], request.body, explainSchema);
+    return explain(token, access.table, access.nowMs);
+  });
+}
+
+function readRecord<Stored>(
+  admin: AccessAdmin,
+  request: FastifyRequest,
+  { path, schema }: { readonly path: string; readonly schema: z.ZodType<Stored> },
+): { readonly name: string; readonly record: Stored } {
+  admin.enter(request);
+  const name = nameIn(request.url, path);
+  const record = readJson(request.headers['content-type'], request.body, schema);
+  // A node of 0.3 would refuse the tokens that the others accept.
+  if (!admin.access.isFinalized()) throw new HttpError('UPGRADE_FIRST', needsFinalization('issuers and bindings'));
+  return { name, record };
+}
+
+/** A token belongs to one issuer. Only fixed keys can tell apart two with the same URL and audience, such as two Kubernetes clusters. */
+function requireDistinct(access: NodeAccess, name: string, { url, audience, jwks }: IssuerRecord): void {
+  const keysOf = (set: IssuerRecord['jwks']): string[] => set?.keys.map(({ n, x }) => n ?? x ?? '') ?? ['fetched'];
+  const sharesKeys = (other: IssuerRecord): boolean => keysOf(other.jwks).some((key) => keysOf(jwks).includes(key));
+  const twin = access
+    .issuers()
+    .find((other) => other.name !== name && other.url === url && other.audience === audience && sharesKeys(other));
+  if (twin !== undefined)
+    throw new HttpError('BAD_REQUEST', `issuer ${twin.name} has the same URL, audience and keys: add a binding to it`);
+}
