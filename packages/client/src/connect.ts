@@ -45,7 +45,7 @@ export interface ConnectOptions {
   readonly tls?: ClientTls;
   /**
    * The access token to authenticate with. It is required if the cluster has access control enabled. To rotate tokens,
-   * pass a function, which the client calls whenever it opens a connection.
+   * pass a function, which the client calls whenever it opens a connection, and before a JWT expires.
    */
   readonly accessToken?: string | AccessTokenSource;
   /** How long `connect()` tries before it rejects with `NO_ENDPOINT`, in milliseconds. The default is 10000. */

@@ -1,3 +1,4 @@
+import { renewalField } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
 import { openerWithTokenFrom, type AccessTokenSource } from './access-token.ts';
 import type { Client } from '../client.ts';
@@ -79,6 +80,50 @@ describe('a token function', () => {
     await cluster.host.advance(100);
     expect(calls).toMatchObject([{ value: { outcome: 'applied' } }, { value: { value: { cursor: 'c' } } }]);
     expect(tokens).toEqual(['old', 'new']);
+  });
+
+  describe('that returns JWTs', () => {
+    const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
+    const renewals = (cluster: FakeCluster): string[] =>
+      cluster.frames.flat().flatMap((message) => (message.kind === 'token' ? message.token : []));
+
+    /** The first token lasts 64 seconds by the node's clock. `next` is given the elapsed time. */
+    async function run(cluster: FakeCluster, next: (elapsedMs: number) => 'same' | 'later'): Promise<string[]> {
+      const nowMs = 1_800_000_000_000;
+      const jwt = (seconds: number): string => `${encode({ alg: 'x' })}.${encode({ exp: nowMs / 1_000 + seconds })}.x`;
+      const startMs = cluster.host.nowMs();
+      const tokens: string[] = [];
+      const source = (): string =>
+        jwt(tokens.length === 0 || next(cluster.host.nowMs() - startMs) === 'same' ? 64 : 1_000);
+      const connecting = connect(cluster, source, tokens);
+      await cluster.host.settle();
+      const db = await connecting;
+      if (cluster.hasFeatures) cluster.send('a', { kind: 'features', features: [renewalField(nowMs)] });
+      for (let second = 0; second < 63; second++) await cluster.host.advance(1_000);
+      await db.close();
+      expect(tokens).toEqual([jwt(64)]);
+      return renewals(cluster).map((token) => (token === jwt(1_000) ? 'later' : token));
+    }
+
+    it('renews the token on the same connection, once', async () => {
+      expect(await run(new FakeCluster(), () => 'later')).toEqual(['later']);
+    });
+
+    it('is asked again while it fails or returns the same token', async () => {
+      const asked: number[] = [];
+      const next = (elapsedMs: number): 'same' | 'later' => {
+        if (asked.push(Math.round(elapsedMs / 1_000)) === 1) throw new Error('the provider is down');
+        return elapsedMs < 59_000 ? 'same' : 'later';
+      };
+      expect(await run(new FakeCluster(), next)).toEqual(['later']);
+      expect(asked).toEqual([32, 48, 56, 60]);
+    });
+
+    it('sends no renewal to a node that does not know the message', async () => {
+      const cluster = new FakeCluster();
+      cluster.hasFeatures = false;
+      expect(await run(cluster, () => 'later')).toEqual([]);
+    });
   });
 
   it('may take longer than a connection attempt', async () => {

@@ -1,8 +1,14 @@
 import { encodeFrame } from '@skerry/protocol';
 import type { Host, OpenSocket, Socket } from '../host.ts';
+import type { SocketToken } from './token-renewal.ts';
 
-/** Returns the current access token. The client calls it whenever it opens a connection. */
+/** Returns the current access token. The client calls it whenever it opens a connection, and before a JWT expires. */
 export type AccessTokenSource = () => string | Promise<string>;
+
+/** A socket whose token came from a function. */
+export interface TokenSocket extends Socket {
+  readonly accessToken?: SocketToken;
+}
 
 /** Connection attempts share a pending call for this long, so a source that is slower than one attempt still succeeds. */
 const sharedMsMax = 10_000;
@@ -26,15 +32,17 @@ export function openerWithTokenFrom(
   };
   return (url, listener) => {
     let socket: Socket | null = null;
+    let sent: SocketToken | undefined;
     let isClosed = false;
     const open = async (): Promise<void> => {
       try {
         const token = await currentToken();
+        sent = { token, next: currentToken };
         if (isClosed) listener.onClose('closed');
         else socket = openerWith(token)(url, listener);
       } catch (error) {
         // Reported like a node's rejection, so that calls fail with the reason instead of waiting.
-        const detail = `the accessToken function failed: ${error instanceof Error ? error.message : String(error)}`;
+        const detail = `cannot get an access token: ${error instanceof Error ? error.message : String(error)}`;
         listener.onFrame(encodeFrame([{ kind: 'goodbye', code: 'UNAUTHENTICATED', detail }]));
         listener.onClose(detail);
       }
@@ -46,12 +54,15 @@ export function openerWithTokenFrom(
       get heardBytes() {
         return socket?.heardBytes;
       },
+      get accessToken() {
+        return sent;
+      },
       close: () => {
         isClosed = true;
         socket?.close();
       },
     };
-    return lazy as Socket;
+    return lazy as TokenSocket;
   };
 }
 

@@ -5,6 +5,7 @@ import {
   knowsAddedFields,
   knowsLaterTypes,
   protocolVersion,
+  renewalTimeIn,
   schemasFeature,
   type ClientMessage,
   type ErrorCode,
@@ -17,9 +18,11 @@ import {
   type AnnouncedVoters,
   type WelcomeMessage,
 } from '@skerry/protocol';
-import type { Host, Socket } from '../host.ts';
+import type { Host } from '../host.ts';
+import type { TokenSocket } from './access-token.ts';
 import { newestVoters } from './known-voters.ts';
 import { Keepalive, type KeepaliveOptions } from './keepalive.ts';
+import { TokenRenewal } from './token-renewal.ts';
 
 export interface LinkOptions extends KeepaliveOptions {
   /** Shared by all links of a client. The first welcome names it if the caller did not. `voters` are the newest that any node has reported. */
@@ -74,7 +77,8 @@ export class Link {
   readonly #host: Host;
   readonly #options: LinkOptions;
   readonly #listener: LinkListener;
-  readonly #socket: Socket;
+  readonly #socket: TokenSocket;
+  #renewal: TokenRenewal | null = null;
   #welcome: WelcomeMessage | null = null;
   #welcomedMs = 0;
   #goodbye: GoodbyeMessage | null = null;
@@ -289,6 +293,7 @@ export class Link {
       this.features = new Set(message.features);
       this.announcesRelease = message.features.some((word) => word.startsWith('release='));
       this.voters = votersIn(message.features);
+      this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }
     const rest: ServerMessage[] = [];
     for (const message of messages) {
@@ -301,6 +306,17 @@ export class Link {
     if (this.#welcome !== null) cluster.voters = newestVoters(cluster.voters, this.voters);
     if (rest.length > 0 && !this.#down) this.#listener.onMessages(rest);
     if (this.#goodbye !== null) this.#end(this.#goodbye.detail);
+  }
+
+  #startRenewal(nodeUnixMs: number | null): TokenRenewal | null {
+    const { accessToken } = this.#socket;
+    if (accessToken === undefined || nodeUnixMs === null) return null;
+    const offsetMs = nodeUnixMs - this.#host.nowMs();
+    return new TokenRenewal(accessToken, {
+      setTimer: (delayMs, run) => this.#host.setTimer(delayMs, run),
+      nodeUnixMs: () => this.#host.nowMs() + offsetMs,
+      send: (token) => this.send({ kind: 'token', token }, token.length),
+    });
   }
 
   #greet(welcome: WelcomeMessage): void {
@@ -333,6 +349,7 @@ export class Link {
   #end(detail: string, silent = false): void {
     if (this.#down) return;
     this.#down = true;
+    this.#renewal?.stop();
     this.#socket.close();
     const refused = this.#goodbye !== null && refusalCodes.has(this.#goodbye.code);
     const [refusedRequest = null] = refused ? this.#unread.values() : [];
