@@ -1,5 +1,6 @@
 import { connect, SkerryError, type Client, type ClientTls, type Form, type Response } from '@skerry/client';
 import { getLastLog, lock } from '@skerry/recipes';
+import { currentToken } from '@skerry/sockets';
 import { locate } from './admin.ts';
 import type { CliContext, ConnectOptions } from './command.ts';
 import type {
@@ -24,6 +25,8 @@ const connectGraceMs = 20;
 /** Opens a connection of `@skerry/client` for the commands. */
 export const connectDatabase: CliContext['connect'] = async (given, signal, options = {}) => {
   const { node } = options;
+  // The client would report a login that has expired only as a failed connection.
+  await currentToken(options.accessToken);
   const endpoints = node === undefined ? given : [await socketUrlOf(node, options, signal)];
   const { home = null, failover = true, timeoutMs = Infinity } = options;
   options.onSearch?.();

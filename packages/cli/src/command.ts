@@ -221,7 +221,7 @@ async function runSession(
   body: (session: Session, connectMs: number) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
-  const settings = resolveSettings(flags, terminal.env);
+  const settings = resolveSettings(flags, terminal.env, terminal.interrupted);
   const { home, output, credentials } = settings;
   context.credentials = credentials;
   let startedMs = performance.now();
@@ -277,6 +277,11 @@ function warnings(terminal: Terminal): Required<Pick<ConnectOptions, 'onAway' | 
       ),
     onBehind: () => warn('the node or its region is behind, so this response may lack data; see skerry status'),
   };
+}
+
+/** For an option that can be repeated. */
+export function collect(text: string, before: readonly string[] = []): string[] {
+  return [...before, text];
 }
 
 /** A whole number from 1. */

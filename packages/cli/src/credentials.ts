@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
-import type { CallerTls } from '@skerry/sockets';
+import type { AccessToken, CallerTls } from '@skerry/sockets';
 import { CliError } from './exit-code.ts';
 
-/** What whoever calls a node shows, and whom it believes. */
+/** The caller's certificates and token, and the CA that it trusts. */
 export interface Credentials {
   readonly tls?: CallerTls | undefined;
-  readonly accessToken?: string | undefined;
+  /** A function if the token can change while the command runs. */
+  readonly accessToken?: AccessToken | undefined;
 }
 
 /** How settings name them, in flags and in the config file. */
@@ -14,23 +15,44 @@ export interface CredentialSettings {
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly accessToken?: string;
+  /** Reads `accessToken` again from its file. */
+  readonly rereadToken?: (() => string) | undefined;
 }
 
-export const credentialFields: readonly (keyof CredentialSettings)[] = ['tlsCa', 'tlsCert', 'tlsKey', 'accessToken'];
+type CredentialField = Exclude<keyof CredentialSettings, 'rereadToken'>;
+
+export const credentialFields: readonly CredentialField[] = ['tlsCa', 'tlsCert', 'tlsKey', 'accessToken'];
 
 /** Reads the files that the first of these names which names any. */
 export function readCredentials(sources: readonly CredentialSettings[]): Credentials {
-  const named = (field: keyof CredentialSettings): string | undefined =>
+  const named = (field: CredentialField): string | undefined =>
     sources.map((source) => source[field]).find((value) => value !== undefined && value !== '');
   const [ca, cert, key] = [named('tlsCa'), named('tlsCert'), named('tlsKey')];
   if ((cert === undefined) !== (key === undefined))
     throw new CliError('--tls-cert and --tls-key must be used together');
-  const accessToken = named('accessToken')?.trim();
-  // `fetch` would quote the whole header, and so the token, in its error.
-  if (/[\r\n]/.test(accessToken ?? '')) throw new CliError('the access token has several lines: give only the token');
-  const token = accessToken === undefined ? {} : { accessToken };
+  const source = sources.find(({ accessToken = '' }) => accessToken !== '');
+  const token = source === undefined ? {} : { accessToken: tokenOf(source) };
   if (ca === undefined && cert === undefined) return token;
   return { ...token, tls: { ca: readPem(ca), cert: readPem(cert), key: readPem(key) } };
+}
+
+function tokenOf({ accessToken = '', rereadToken }: CredentialSettings): AccessToken {
+  let last = oneLine(accessToken);
+  if (rereadToken === undefined) return last;
+  return async () => {
+    try {
+      last = oneLine(rereadToken());
+    } catch {
+      // The file is being rewritten. If the last token has expired, the node says so.
+    }
+    return last;
+  };
+}
+
+function oneLine(token: string): string {
+  // `fetch` would quote the whole header, and so the token, in its error.
+  if (/[\r\n]/.test(token.trim())) throw new CliError('the access token has several lines: give only the token');
+  return token.trim();
 }
 
 function readPem(path: string | undefined): string | undefined {

@@ -1,5 +1,5 @@
 import type { HttpViolation } from '@skerry/protocol';
-import { request, urlUnder } from '@skerry/sockets';
+import { currentToken, request, urlUnder } from '@skerry/sockets';
 import type { CliContext } from './command.ts';
 import { CliError, exitCode } from './exit-code.ts';
 import { visible } from './output.ts';
@@ -12,6 +12,8 @@ export interface Order {
   readonly path: string;
   readonly body?: object;
   readonly timeoutMs?: number;
+  /** True of a POST that changes nothing. */
+  readonly isQuery?: boolean;
 }
 
 /** The fields that any response may have. A proxy's response has none. */
@@ -43,7 +45,7 @@ export class ApiError extends CliError {
 
 /** The settings of a command that uses only the HTTP API. */
 export function settingsOf(context: CliContext, flags: ConnectionFlags): Settings {
-  const settings = resolveSettings(flags, context.terminal.env);
+  const settings = resolveSettings(flags, context.terminal.env, context.terminal.interrupted);
   context.credentials = settings.credentials;
   return settings;
 }
@@ -52,8 +54,9 @@ export function settingsOf(context: CliContext, flags: ConnectionFlags): Setting
 export async function callApi<Body>(
   { endpoints, credentials }: Api,
   { terminal }: Pick<CliContext, 'terminal'>,
-  { method = 'GET', path, body, timeoutMs = timeoutMsDefault }: Order,
+  { method = 'GET', path, body, timeoutMs = timeoutMsDefault, isQuery = method === 'GET' }: Order,
 ): Promise<Body> {
+  const accessToken = await currentToken(credentials.accessToken);
   const problems: string[] = [];
   let mayHaveChanged = false;
   for (const endpoint of endpoints) {
@@ -62,6 +65,7 @@ export async function callApi<Body>(
     try {
       response = await request(urlUnder(endpoint, path), {
         ...credentials,
+        accessToken,
         method,
         signal,
         ...(body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
@@ -70,7 +74,7 @@ export async function callApi<Body>(
       const { cause, message } = error as Error;
       const why = (cause as NodeJS.ErrnoException | undefined)?.code ?? message;
       problems.push(`${endpoint}: ${why}`);
-      mayHaveChanged ||= method !== 'GET' && (signal.aborted || /ECONNRESET|EPIPE|UND_ERR_SOCKET/.test(why));
+      mayHaveChanged ||= !isQuery && (signal.aborted || /ECONNRESET|EPIPE|UND_ERR_SOCKET/.test(why));
       continue;
     }
     if (!response.ok) throw new ApiError(response.status, (await response.json().catch(() => ({}))) as Remarks);

@@ -83,8 +83,16 @@ const listed: Readonly<Record<string, Listed>> = {
     load: async () => (await import('./commands/status.ts')).statusCommand,
   },
   access: {
-    about: 'manage roles and access tokens',
+    about: 'manage roles, access tokens, and the issuers and bindings of JWTs',
     load: async () => (await import('./commands/access.ts')).accessCommand,
+  },
+  login: {
+    about: "sign in with the cluster's identity provider",
+    load: async () => (await import('./commands/login.ts')).loginCommand,
+  },
+  logout: {
+    about: 'delete the stored login, and revoke its refresh token',
+    load: async () => (await import('./commands/login.ts')).logoutCommand,
   },
   certs: {
     about: 'create and inspect TLS certificates',

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '@skerry/server';
+import { currentToken, type AccessToken } from '@skerry/sockets';
 import { expect, test } from 'vitest';
 import { runCli } from './program.ts';
 import { resolveSettings } from './settings.ts';
@@ -9,13 +10,19 @@ import { testTerminal } from './testing/test-terminal.ts';
 
 const token = 'a-token-of-sufficient-length';
 
-test('commands take the access token from a variable or a file, without its newline', () => {
+test('commands take the access token from a variable or a file, without its newline', async () => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'token');
   writeFileSync(path, `${token}\n`);
-  const tokenOf = (env: Record<string, string>): unknown =>
+  const tokenOf = (env: Record<string, string>): AccessToken | undefined =>
     resolveSettings({ endpoint: ['ws://127.0.0.1:1'] }, { SKERRY_DATA: folder.path, ...env }).credentials.accessToken;
-  expect(tokenOf({ SKERRY_ACCESS_TOKEN_FILE: path })).toBe(token);
+  const source = tokenOf({ SKERRY_ACCESS_TOKEN_FILE: path });
+  expect(await currentToken(source)).toBe(token);
+  // A file that is being rewritten is empty for a moment.
+  for (const text of ['renewed\n', '']) {
+    writeFileSync(path, text);
+    expect(await currentToken(source)).toBe('renewed');
+  }
   expect(tokenOf({ SKERRY_ACCESS_TOKEN: 'other\n', SKERRY_ACCESS_TOKEN_FILE: path })).toBe('other');
   expect(() => tokenOf({ SKERRY_ACCESS_TOKEN: 'one\ntwo' })).toThrow('has several lines');
   expect(() => tokenOf({ SKERRY_ACCESS_TOKEN_FILE: `${path}.gone` })).toThrow('SKERRY_ACCESS_TOKEN_FILE: cannot read');

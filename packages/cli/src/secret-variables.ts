@@ -1,3 +1,5 @@
+import { statSync } from 'node:fs';
+import type { CredentialSettings } from './credentials.ts';
 import { CliError } from './exit-code.ts';
 import { readTextFile, settingsBytesMax } from './files/text-file.ts';
 
@@ -21,4 +23,13 @@ export function readSecret(env: Environment, name: SecretVariable): string {
   // Treating it as unset would start a node without access control.
   if (text === '') throw new CliError(`${name}_FILE: ${path} is empty; write the secret to it, or unset the variable`);
   return text;
+}
+
+/** The token of the environment. A file is read again for each use, because Kubernetes and CI systems replace it before it expires. */
+export function accessTokenIn(env: Environment): Pick<CredentialSettings, 'accessToken' | 'rereadToken'> {
+  const read = (): string => readSecret(env, 'SKERRY_ACCESS_TOKEN');
+  const accessToken = read();
+  const path = env['SKERRY_ACCESS_TOKEN'] ? '' : (env['SKERRY_ACCESS_TOKEN_FILE'] ?? '');
+  // Opening a pipe again would block.
+  return { accessToken, rereadToken: path !== '' && statSync(path).isFile() ? read : undefined };
 }

@@ -3,8 +3,9 @@ import { credentialFields, readCredentials, type Credentials, type CredentialSet
 import { readDevState, requireRunningDevState, type DevState } from './dev/state-file.ts';
 import { CliError } from './exit-code.ts';
 import { readSettingsFile } from './files/text-file.ts';
+import { withLogin } from './login/login-token.ts';
 import type { OutputFormat } from './output.ts';
-import { readSecret } from './secret-variables.ts';
+import { accessTokenIn } from './secret-variables.ts';
 
 /** Flags that every command takes which talks to a cluster, as commander hands them over. */
 export interface ConnectionFlags extends CredentialSettings {
@@ -36,7 +37,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * first region, and of the home region in case the first is down. Without a dev cluster this throws, because another
  * cluster may listen on the usual port.
  */
-export function resolveSettings(flags: ConnectionFlags, env: Environment): Settings {
+export function resolveSettings(flags: ConnectionFlags, env: Environment, interrupted?: AbortSignal): Settings {
   const file = configOf(flags, env);
   const named =
     requireSome('--endpoint', flags.endpoint) ??
@@ -48,13 +49,15 @@ export function resolveSettings(flags: ConnectionFlags, env: Environment): Setti
   const endpoints = named ?? regions.flatMap(({ nodes }) => nodes.map(({ client }) => client));
   const firstRegion = named === undefined ? dev?.regions[0]?.name : undefined;
   const otherEndpoints = clientsOf(dev).filter((client) => !endpoints.includes(client));
+  for (const endpoint of endpoints) requireEndpoint(endpoint);
+  const credentials = readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]);
   return {
-    endpoints: endpoints.map(requireEndpoint),
+    endpoints,
     dev: firstRegion === undefined ? null : { firstRegion, otherEndpoints },
     home,
     failover: flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true,
     output: outputOf(flags, env, file),
-    credentials: readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]),
+    credentials: withLogin(credentials, endpoints, { env, ...(interrupted && { interrupted }) }),
   };
 }
 
@@ -84,7 +87,7 @@ export function credentialsIn(env: Environment): CredentialSettings {
     tlsCa: env['SKERRY_TLS_CA'] ?? '',
     tlsCert: env['SKERRY_TLS_CERT'] ?? '',
     tlsKey: env['SKERRY_TLS_KEY'] ?? '',
-    accessToken: readSecret(env, 'SKERRY_ACCESS_TOKEN'),
+    ...accessTokenIn(env),
   };
 }
 
@@ -180,10 +183,10 @@ function clientsOf(dev: DevState | null): string[] {
   return dev?.regions.flatMap(({ nodes }) => nodes.map(({ client }) => client)) ?? [];
 }
 
-function requireEndpoint(text: string): string {
+function requireEndpoint(text: string): void {
   try {
     const { protocol } = new URL(text);
-    if (protocol === 'ws:' || protocol === 'wss:') return text;
+    if (protocol === 'ws:' || protocol === 'wss:') return;
   } catch {
     // Told below.
   }

@@ -1,22 +1,45 @@
+import { callAccess, type AccessRules, type Binding } from '../access/access-api.ts';
 import type { CliContext } from '../command.ts';
-import { call } from '../commands/access.ts';
 import type { Api } from '../http-api.ts';
+import { visible } from '../output.ts';
 import type { BackupAccess } from './read.ts';
 
-/** The saved roles and tokens that the cluster lacks, roles first. Existing ones stay as they are, so a restore locks nobody out. */
+/** A record can refer only to the kinds before its own. */
+const kinds: readonly BackupAccess['kind'][] = ['role', 'token', 'issuer', 'binding'];
+
+/** The saved records that the cluster lacks, in the order of restoring. Existing ones stay as they are, so a restore locks nobody out. */
 export async function missingAccess(
   saved: readonly BackupAccess[],
   api: Api,
   context: CliContext,
 ): Promise<BackupAccess[]> {
-  const { roles, tokens } = await call<{ roles: { name: string }[]; tokens: { id: string }[] }>(api, context, {
-    path: '',
+  const { roles, tokens, issuers = [], bindings = [] } = await callAccess<AccessRules>(api, context, { path: '' });
+  const namesOf = (records: readonly { readonly name: string }[]): Set<string> =>
+    new Set(records.map(({ name }) => name));
+  const present = {
+    role: namesOf(roles),
+    token: new Set(tokens.map(({ id }) => id)),
+    issuer: namesOf(issuers),
+    binding: namesOf(bindings),
+  };
+  const missing = kinds.flatMap((kind) => saved.filter((each) => each.kind === kind && !present[kind].has(each.id)));
+  for (const { kind, id } of missing) present[kind].add(id);
+  return missing.filter(({ kind, id, record }) => {
+    if (kind !== 'binding') return true;
+    const binding = record as Binding;
+    const isUsable = present.issuer.has(binding.issuer) && binding.roles.every((role) => present.role.has(role));
+    if (!isUsable) context.terminal.err(`Warning: skipping binding ${visible(id)}, whose issuer or role was deleted\n`);
+    return isUsable;
   });
-  const present = { role: new Set(roles.map(({ name }) => name)), token: new Set(tokens.map(({ id }) => id)) };
-  return saved.filter(({ kind, id }) => !present[kind].has(id)).toSorted((a, b) => a.kind.localeCompare(b.kind));
 }
 
 export async function restoreAccess(saved: readonly BackupAccess[], api: Api, context: CliContext): Promise<void> {
   for (const { kind, id, record } of saved)
-    await call(api, context, { method: 'PUT', path: `${kind}s/${encodeURIComponent(id)}`, body: record });
+    await callAccess(api, context, { method: 'PUT', path: `${kind}s/${encodeURIComponent(id)}`, body: record });
+}
+
+/** By the plural of each kind. Issuers and bindings appear only if there are any. */
+export function accessCounts(access: readonly BackupAccess[]): Record<string, number> {
+  const counts = kinds.map((kind) => [`${kind}s`, access.filter((each) => each.kind === kind).length] as const);
+  return Object.fromEntries(counts.filter(([name, count]) => count > 0 || name === 'roles' || name === 'tokens'));
 }

@@ -31,9 +31,9 @@ export interface BackupKey {
   readonly bytes: number;
 }
 
-/** A role, or a token with the hash of its secret, as the access API takes it. */
+/** An access record, such as a role or a token with the hash of its secret, as the access API takes it. */
 export interface BackupAccess {
-  readonly kind: 'role' | 'token';
+  readonly kind: 'role' | 'token' | 'issuer' | 'binding';
   readonly id: string;
   readonly record: object;
 }
@@ -139,6 +139,8 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
       return { kind, rule: { prefix: String(fields['prefix']), region: fields['region'] as RegionId } };
     case 'role':
     case 'token':
+    case 'issuer':
+    case 'binding':
       return { kind, id: String(fields['id']), record: fields['record'] as object };
     case 'schema':
       return { kind, name: String(fields['name']), record: fields['record'] as BackupSchema['record'] };

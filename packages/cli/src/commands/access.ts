@@ -1,40 +1,35 @@
 import { Command } from 'commander';
-import { onRun, parseCount, parseSize, withConnection, type CliContext } from '../command.ts';
+import {
+  callAccess,
+  type AccessRules,
+  type Limit,
+  type Role,
+  type Rule,
+  type Self,
+  type Token,
+} from '../access/access-api.ts';
+import {
+  bindingTable,
+  issuerTable,
+  limitLine,
+  loginLine,
+  roleTable,
+  ruleTable,
+  tokenTable,
+} from '../access/access-text.ts';
+import { collect, onRun, parseCount, parseSize, withConnection, type CliContext } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
-import { callApi, settingsOf, type Api, type Order } from '../http-api.ts';
-import { formatJson, formatTable } from '../output.ts';
+import { settingsOf } from '../http-api.ts';
+import { formatJson, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
-
-interface Rule {
-  readonly prefix: string;
-  readonly allow: readonly string[];
-}
-
-interface Limit {
-  readonly requestsPerSecond?: number;
-  readonly bytesPerSecond?: number;
-}
-
-interface Role {
-  readonly name: string;
-  readonly rules: readonly Rule[];
-  readonly limit?: Limit;
-}
+import { explainCommand, setBindingCommand, setIssuerCommand } from './access-jwt.ts';
 
 interface RoleFlags extends ConnectionFlags, Limit {
   readonly allow: readonly string[];
 }
 
-interface Token {
-  readonly id: string;
-  readonly name: string;
-  readonly roles: readonly string[];
-  readonly endMs: number | null;
-  readonly madeMs: number;
-}
-
 export function accessCommand(context: CliContext): Command {
-  const access = new Command('access').description('manage roles and access tokens');
+  const access = new Command('access');
   access.addHelpText(
     'after',
     `
@@ -45,6 +40,8 @@ Examples:
   skerry access role set crawler --allow read:shared/ --requests-per-second 100
   skerry access role set admin --allow read,write,watch,operate:
   skerry access token create shop --role app --days 90
+  skerry access issuer set corp --url https://login.example.com --audience skerry --client-id skerry --name-claim email
+  skerry access binding set platform --issuer corp --claim groups=platform --role admin
   skerry access ls`,
   );
   access.addCommand(selfCommand(context)).addCommand(listCommand(context));
@@ -54,34 +51,40 @@ Examples:
   access.addCommand(
     token.addCommand(createTokenCommand(context)).addCommand(deleteCommand(context, 'tokens', 'id-or-name')),
   );
-  return access;
+  const issuer = new Command('issuer').description('trust the JWTs of identity providers');
+  access.addCommand(
+    issuer.addCommand(setIssuerCommand(context)).addCommand(deleteCommand(context, 'issuers', 'issuer')),
+  );
+  const binding = new Command('binding').description('grant roles to JWTs by their claims');
+  access.addCommand(
+    binding.addCommand(setBindingCommand(context)).addCommand(deleteCommand(context, 'bindings', 'binding')),
+  );
+  return access.addCommand(explainCommand(context));
 }
 
 function selfCommand(context: CliContext): Command {
   const command = withConnection(new Command('self')).description('show the name and permissions of the current token');
   return onRun<ConnectionFlags>(context, command, async (flags) => {
     const settings = settingsOf(context, flags);
-    const self = await call<{ name: string; isOn: boolean; rules: readonly Rule[]; limit?: Limit }>(settings, context, {
-      path: 'self',
-    });
-    const { terminal } = context;
-    if (settings.output === 'json') terminal.out(formatJson(self));
-    else
-      terminal.out(
-        `${self.name}${self.isOn ? '' : ': access control is off'}\n${ruleTable(self.rules)}${limitLine(self.limit)}`,
-      );
+    const self = await callAccess<Self>(settings, context, { path: 'self' });
+    const head = `${visible(self.name)}${self.isOn ? '' : ': access control is off'}\n${self.login ? loginLine(self.login) : ''}`;
+    const text = head + ruleTable(self.rules) + limitLine(self.limit);
+    context.terminal.out(settings.output === 'json' ? formatJson(self) : text);
     return exitCode.valid;
   });
 }
 
 function listCommand(context: CliContext): Command {
-  const command = withConnection(new Command('ls')).description('list roles and tokens, without the token secrets');
+  const command = withConnection(new Command('ls')).description(
+    'list roles, tokens without their secrets, issuers and bindings',
+  );
   return onRun<ConnectionFlags>(context, command, async (flags) => {
     const settings = settingsOf(context, flags);
-    const found = await call<{ roles: readonly Role[]; tokens: readonly Token[] }>(settings, context, { path: '' });
-    context.terminal.out(
-      settings.output === 'json' ? formatJson(found) : `${roleTable(found.roles)}\n${tokenTable(found.tokens)}`,
-    );
+    const found = await callAccess<AccessRules>(settings, context, { path: '' });
+    const { roles, tokens, issuers = [], bindings = [] } = found;
+    const ofJwts = issuers.length + bindings.length === 0 ? [] : [issuerTable(issuers), bindingTable(bindings)];
+    const text = [roleTable(roles), tokenTable(tokens), ...ofJwts].join('\n');
+    context.terminal.out(settings.output === 'json' ? formatJson(found) : text);
     return exitCode.valid;
   });
 }
@@ -105,7 +108,7 @@ function setRoleCommand(context: CliContext): Command {
     const settings = settingsOf(context, flags);
     const { requestsPerSecond, bytesPerSecond } = flags;
     const isLimited = requestsPerSecond !== undefined || bytesPerSecond !== undefined;
-    const role = await call<Role>(settings, context, {
+    const role = await callAccess<Role>(settings, context, {
       method: 'PUT',
       path: `roles/${encodeURIComponent(name)}`,
       body: {
@@ -130,7 +133,7 @@ function createTokenCommand(context: CliContext): Command {
     async (flags, [name = '']) => {
       const settings = settingsOf(context, flags);
       const endMs = flags.days === undefined ? null : Date.now() + flags.days * 86_400_000;
-      const made = await call<Token & { readonly token: string }>(settings, context, {
+      const made = await callAccess<Token & { readonly token: string }>(settings, context, {
         method: 'POST',
         path: 'tokens',
         body: { name, roles: flags.role, endMs },
@@ -142,32 +145,24 @@ function createTokenCommand(context: CliContext): Command {
   );
 }
 
-function deleteCommand(context: CliContext, kind: 'roles' | 'tokens', argument: string): Command {
-  const command = withConnection(new Command('del'))
-    .description(
-      kind === 'roles'
-        ? 'delete a role that no token uses'
-        : 'revoke a token by its ID or name; takes effect within a second',
-    )
-    .argument(`<${argument}>`);
+const deletions = {
+  roles: 'delete a role that no token or binding uses',
+  tokens: 'revoke a token by its ID or name; takes effect within a second',
+  issuers: 'stop accepting the JWTs of an issuer; takes effect within a second',
+  bindings: 'delete a binding; takes effect within a second',
+};
+
+function deleteCommand(context: CliContext, kind: keyof typeof deletions, argument: string): Command {
+  const command = withConnection(new Command('del')).description(deletions[kind]).argument(`<${argument}>`);
   return onRun<ConnectionFlags>(context, command, async (flags, [name = '']) => {
     const settings = settingsOf(context, flags);
-    const gone = await call<object>(settings, context, {
+    const gone = await callAccess<object>(settings, context, {
       method: 'DELETE',
       path: `${kind}/${encodeURIComponent(name)}`,
     });
     context.terminal.out(settings.output === 'json' ? formatJson(gone) : 'deleted\n');
     return exitCode.valid;
   });
-}
-
-/** `path` is relative to the routes of access rules. */
-export function call<Body>(api: Api, context: CliContext, order: Order): Promise<Body> {
-  return callApi(api, context, { ...order, path: `/v1/access${order.path === '' ? '' : `/${order.path}`}` });
-}
-
-function collect(text: string, before: readonly string[] = []): string[] {
-  return [...before, text];
 }
 
 function ruleOf(text: string): Rule {
@@ -181,55 +176,4 @@ function ruleOf(text: string): Rule {
     .split(',')
     .map((action) => action.trim());
   return { prefix: text.slice(at + 1), allow };
-}
-
-function ruleTable(rules: readonly Rule[]): string {
-  return formatTable(rules, [
-    { heading: 'PREFIX', cell: ({ prefix }) => shown(prefix) },
-    { heading: 'ALLOWED', cell: ({ allow }) => allow.join(' ') },
-  ]);
-}
-
-function roleTable(roles: readonly Role[]): string {
-  const rows = roles.flatMap(({ name, rules, limit }) =>
-    rules.map((rule) => ({ name, limit: limitOf(limit), ...rule })),
-  );
-  return formatTable(rows, [
-    { heading: 'ROLE', cell: ({ name }) => name },
-    { heading: 'PREFIX', cell: ({ prefix }) => shown(prefix) },
-    { heading: 'ALLOWED', cell: ({ allow }) => allow.join(' ') },
-    { heading: 'LIMIT', cell: ({ limit }) => limit },
-  ]);
-}
-
-/** null: none. */
-function limitOf({ requestsPerSecond, bytesPerSecond }: Limit = {}): string | null {
-  const parts = [
-    ...(requestsPerSecond === undefined ? [] : [`${requestsPerSecond} requests/s`]),
-    ...(bytesPerSecond === undefined ? [] : [`${bytesPerSecond} bytes/s`]),
-  ];
-  return parts.length === 0 ? null : parts.join(', ');
-}
-
-function limitLine(limit: Limit | undefined): string {
-  const text = limitOf(limit);
-  return text === null ? '' : `rate limit per node: ${text}\n`;
-}
-
-function tokenTable(tokens: readonly Token[]): string {
-  return formatTable(tokens, [
-    { heading: 'TOKEN', cell: ({ id }) => id },
-    { heading: 'NAME', cell: ({ name }) => name },
-    { heading: 'ROLES', cell: ({ roles }) => roles.join(' ') },
-    { heading: 'EXPIRES', cell: ({ endMs }) => untilOf(endMs) },
-  ]);
-}
-
-function untilOf(endMs: number | null): string | null {
-  if (endMs === null) return null;
-  return `${new Date(endMs).toISOString().slice(0, 16)}Z${endMs <= Date.now() ? ' (expired)' : ''}`;
-}
-
-function shown(prefix: string): string {
-  return prefix === '' ? '(all keys)' : prefix;
 }

@@ -73,8 +73,8 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
   const { runAgent } = await import('../agent/run-agent.ts');
   const ended = new AbortController();
   const connectClient = async (): Promise<Client> => {
-    // The files are read again, so that an agent whose token was revoked finds the new one.
-    const settings = resolveSettings(flags, terminal.env);
+    // The files are read again, because a certificate or the settings may have been replaced.
+    const settings = resolveSettings(flags, terminal.env, ended.signal);
     const { endpoints, ...route } = routeOf(settings);
     return clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) });
   };

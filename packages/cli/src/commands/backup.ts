@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { missingAccess, restoreAccess } from '../backup/access.ts';
+import { accessCounts, missingAccess, restoreAccess } from '../backup/access.ts';
 import { deliveryTexts, deliveryUnder, hasSchemas, restoreDelivery, type SavedDelivery } from '../backup/delivery.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
@@ -65,7 +65,7 @@ function saveCommand(context: CliContext): Command {
     .argument('<file>', 'output file, or - for standard output')
     .option('--prefix <prefix>', 'save only keys with this prefix', '')
     .option('--local', "save a node's local state; works without a quorum")
-    .option('--with-access', 'include roles and token hashes')
+    .option('--with-access', 'include roles, token hashes, issuers and bindings')
     .option('--overwrite', 'overwrite the file if it exists')
     .addHelpText(
       'after',
@@ -217,7 +217,10 @@ function restoreCommand(context: CliContext): Command {
       ]),
     )
     .option('--prefix <prefix>', 'restore only keys with this prefix', '')
-    .option('--with-access', 'also restore missing roles and tokens, including tokens revoked since the backup')
+    .option(
+      '--with-access',
+      'also restore missing roles, tokens, issuers and bindings, including those deleted since the backup',
+    )
     .option('--other-cluster', 'allow a backup from a different cluster')
     .option('-y, --yes', 'rewind without asking for confirmation')
     .addHelpText(
@@ -380,14 +383,10 @@ function countsText({ keys, conflicts, access, lockRules, schemas, applyRecords 
   return `${parts.join(', ')}${conflicts === 0 ? '' : ` and ${countOf(conflicts, 'conflict')}`}`;
 }
 
-function accessCounts(access: readonly BackupAccess[]): { readonly roles: number; readonly tokens: number } {
-  const roles = access.filter(({ kind }) => kind === 'role').length;
-  return { roles, tokens: access.length - roles };
-}
-
 function accessText(access: readonly BackupAccess[]): string {
-  const { roles, tokens } = accessCounts(access);
-  return `${countOf(roles, 'role')}, ${countOf(tokens, 'token')}`;
+  return Object.entries(accessCounts(access))
+    .map(([kinds, count]) => countOf(count, kinds.slice(0, -1)))
+    .join(', ');
 }
 
 function restoredText({ written, kept, deleted, held }: Restored, mode: RestoreMode): string {

@@ -11,6 +11,7 @@ import { nodeActions, type NodeAction } from '../dev/supervisor.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { Spinner } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
+import { withLogin } from '../login/login-token.ts';
 import { credentialsFor, credentialsIn, dataDirOf, resolveOutput } from '../settings.ts';
 import type { OutputFormat } from '../output.ts';
 
@@ -274,7 +275,12 @@ function withData(command: Command): Command {
 function requireRunning(flags: ChaosFlags, context: CliContext): DevState {
   const { env } = context.terminal;
   const state = requireRunningDevState(dataDirOf(flags.data, env));
-  context.credentials = readCredentials([credentialsIn(env), credentialsFor(state)]);
+  const endpoints = state.regions[0]?.nodes.map(({ client }) => client) ?? [];
+  context.credentials = withLogin(
+    readCredentials([credentialsIn(env), credentialsFor(state)]),
+    endpoints,
+    context.terminal,
+  );
   return state;
 }
 

@@ -13,7 +13,7 @@ import { readCredentials } from '../credentials.ts';
 import { readRunningDevState } from '../dev/state-file.ts';
 import { CliError } from '../exit-code.ts';
 import { visible } from '../output.ts';
-import { readSecret, secretSettings } from '../secret-variables.ts';
+import { accessTokenIn, readSecret, secretSettings } from '../secret-variables.ts';
 import type { RebuildPeers } from '../server/rebuild.ts';
 import { readServerSettings } from '../server/settings-file.ts';
 import { configTable, hidden, withoutCredentials } from '../server/print-config.ts';
@@ -123,7 +123,7 @@ function peersOf(config: ServerConfig, flags: ServerFlags, context: CliContext):
   // A node calls the others as itself; what it may do there, a token says.
   const credentials = readCredentials([
     { tlsCa: config.tlsCa ?? '', tlsCert: config.tlsCert ?? '', tlsKey: config.tlsKey ?? '' },
-    { accessToken: readSecret(context.terminal.env, 'SKERRY_ACCESS_TOKEN') },
+    accessTokenIn(context.terminal.env),
     { accessToken: config.bootstrapToken ?? '' },
   ]);
   context.credentials = credentials;

@@ -1,0 +1,73 @@
+import type { CliContext } from '../command.ts';
+import { callApi, type Api, type Order } from '../http-api.ts';
+
+export interface Rule {
+  readonly prefix: string;
+  readonly allow: readonly string[];
+}
+
+export interface Limit {
+  readonly requestsPerSecond?: number;
+  readonly bytesPerSecond?: number;
+}
+
+export interface Role {
+  readonly name: string;
+  readonly rules: readonly Rule[];
+  readonly limit?: Limit;
+}
+
+export interface Token {
+  readonly id: string;
+  readonly name: string;
+  readonly roles: readonly string[];
+  readonly endMs: number | null;
+  readonly madeMs: number;
+}
+
+export interface Issuer {
+  readonly name: string;
+  readonly url: string;
+  readonly audience: string;
+  readonly clientId?: string;
+  readonly nameClaim?: string;
+  readonly jwks?: { readonly keys: readonly object[] };
+}
+
+export interface Binding {
+  readonly name: string;
+  readonly issuer: string;
+  readonly claims: readonly { readonly name: string; readonly value: string }[];
+  readonly roles: readonly string[];
+}
+
+/** A node of 0.3 has no issuers or bindings. */
+export interface AccessRules {
+  readonly roles: readonly Role[];
+  readonly tokens: readonly Token[];
+  readonly issuers?: readonly Issuer[];
+  readonly bindings?: readonly Binding[];
+}
+
+/** The holder of a valid JWT. */
+export interface Login {
+  readonly issuer: string;
+  readonly subject: string;
+  readonly author: string;
+  readonly roles: readonly string[];
+  readonly endMs: number;
+}
+
+export interface Self {
+  readonly name: string;
+  readonly author?: string | null;
+  readonly isOn: boolean;
+  readonly rules: readonly Rule[];
+  readonly limit?: Limit;
+  readonly login?: Login;
+}
+
+/** `path` is relative to the routes of access rules. */
+export function callAccess<Body>(api: Api, context: CliContext, order: Order): Promise<Body> {
+  return callApi(api, context, { ...order, path: `/v1/access${order.path === '' ? '' : `/${order.path}`}` });
+}
