@@ -1,12 +1,12 @@
 import type { ComponentType, JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { tokenState } from './io/access.ts';
+import { tokenWanted } from './io/access.ts';
 import { linkTo, route } from './io/route.ts';
 import { useStore } from './io/store.ts';
 import { answers, type Cluster, guideOf, isForTrying } from './model/cluster.ts';
 import type { Incident } from './model/incidents/tracker.ts';
 import { countText, timeText } from './model/text.ts';
-import { TokenForm } from './parts/token.tsx';
+import { SignedInAs, TokenForm } from './parts/token.tsx';
 import { ChangesView } from './views/changes.tsx';
 import { ConflictsView } from './views/conflicts.tsx';
 import { EventsView } from './views/events.tsx';
@@ -50,7 +50,8 @@ export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>
   const { view: name, rest } = useStore(route);
   const views = allViews.filter((each) => each.isForTrying !== true || isForTrying(cluster));
   const view = views.find((each) => each.name === name) ?? views[0];
-  const isTokenWanted = useStore(tokenState) === 'wanted';
+  const wanted = useStore(tokenWanted);
+  const isTokenWanted = wanted !== null;
   const known = guideOf(cluster);
   const open = isTokenWanted ? [] : incidents.open;
   const title = `${open.length === 0 ? '' : `(${open.length}) `}${view?.title ?? ''} · ${known?.cluster ?? 'Skerry'}`;
@@ -73,9 +74,12 @@ export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>
             ))}
         </nav>
         {known !== null && (
-          <span class="where">
-            {known.cluster} <span class="by">via {known.node}</span>
-          </span>
+          <div class="session">
+            <span class="where">
+              {known.cluster} <span class="by">via {known.node}</span>
+            </span>
+            {!isTokenWanted && <SignedInAs nodes={nodes} />}
+          </div>
         )}
       </header>
       <div role="status" class="news">
@@ -83,7 +87,7 @@ export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>
         {!isTokenWanted && <ConnectionBanner cluster={cluster} />}
       </div>
       <main>
-        {isTokenWanted && <TokenForm />}
+        {isTokenWanted && <TokenForm problem={wanted.problem} />}
         {!isTokenWanted && (known === null || view === undefined) && <p>Connecting to the cluster…</p>}
         {!isTokenWanted && known !== null && view !== undefined && (
           <view.component cluster={cluster} incidents={incidents} nodes={nodes} databases={databases} rest={rest} />

@@ -1,39 +1,108 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
+import { providerFailure } from '@skerry/protocol';
+import { pageUrl } from './page-url.ts';
+import { finishSignIn, refresh, revoke, type SignedIn } from './sign-in.ts';
 import { Store } from './store.ts';
 
-/** The token's key in this tab's session storage. */
-const place = 'skerry-access-token';
+/** The keys of this tab's session storage. It has a token that was entered, or a login, or neither. */
+const [tokenKey, loginKey] = ['skerry-access-token', 'skerry-login'];
+/** The pause after a refresh that failed. */
+const refreshAgainMs = 3_000;
+/** Signing out does not wait longer for the provider. */
+const revokeMsMax = 2_000;
+/** A refusal by another node than the page's own counts only if no node has accepted a request for this long. */
+const acceptedMsMax = 5_000;
 
-/** `wanted` means that a node has rejected the token, or requires one. */
-export const tokenState: Store<'fine' | 'wanted'> = new Store('fine');
+/** Set when the console needs a token. `problem` says why the last one, or the last sign-in, failed. */
+export const tokenWanted: Store<{ readonly problem: string | null } | null> = new Store(null);
+
+let acceptedMs = performance.now();
+let refreshing: Promise<void> | null = null;
+let refreshNotBeforeMs = 0;
+let refreshFailure: string | null = null;
+const signingIn = finishSignIn().then(
+  (login) => login && keep(loginKey, JSON.stringify(login)),
+  (error: unknown) => tokenWanted.set({ problem: `Signing in failed: ${providerFailure(error)}` }),
+);
 
 /** Stores the token and reloads the page. */
 export function takeToken(token: string): void {
-  sessionStorage.setItem(place, token);
+  keep(tokenKey, token);
+  location.reload();
+}
+
+export async function signOut(): Promise<void> {
+  const login = storedLogin();
+  forget();
+  const late = new Promise((resolve) => setTimeout(resolve, revokeMsMax));
+  if (login !== null) await Promise.race([revoke(login).catch(() => {}), late]);
   location.reload();
 }
 
 /** Every request and connection of the console goes through here, and carries the token. */
 export const access = {
   async request(url: URL, init: RequestInit): Promise<Response> {
-    const token = sessionStorage.getItem(place);
+    const token = await currentToken();
     const shown = token === null ? {} : { authorization: `Bearer ${asUtf8Bytes(token)}` };
     const response = await fetch(url, { ...init, headers: { ...(init.headers as Record<string, string>), ...shown } });
-    if (response.status === 401) tokenState.set('wanted');
+    if (response.ok) acceptedMs = performance.now();
+    // A node of a region that lags, or that cannot reach the provider, may refuse a token that the others accept.
+    const isDecisive = url.href.startsWith(pageUrl('.').href) || performance.now() - acceptedMs > acceptedMsMax;
+    if (response.status === 401 && isDecisive && tokenWanted.value === null)
+      tokenWanted.set({ problem: token === null ? null : await refusalOf(response.clone()) });
     return response;
   },
-  open(options: ConnectOptions): Promise<Client> {
-    const accessToken = sessionStorage.getItem(place);
-    return connect({ ...options, ...(accessToken === null ? {} : { accessToken }) });
+  async open(options: ConnectOptions): Promise<Client> {
+    const accessToken = async (): Promise<string> => (await currentToken()) ?? '';
+    return connect({ ...options, ...((await currentToken()) !== null && { accessToken }) });
   },
 };
+
+async function currentToken(): Promise<string | null> {
+  await signingIn;
+  const login = storedLogin();
+  if (login === null) return sessionStorage.getItem(tokenKey);
+  if (login.refreshToken !== null && Date.now() >= Math.max(login.refreshAtMs, refreshNotBeforeMs))
+    refreshing ??= renew(login, login.refreshToken);
+  if (Date.now() < login.expiresAtMs) return login.token;
+  await refreshing;
+  return storedLogin()?.token ?? null;
+}
+
+async function renew(login: SignedIn, refreshToken: string): Promise<void> {
+  try {
+    const renewed = await refresh(login, refreshToken);
+    if (storedLogin() !== null) keep(loginKey, JSON.stringify(renewed));
+    // The last token may have expired during an outage of the provider.
+    if (refreshFailure !== null) tokenWanted.set(null);
+    refreshFailure = null;
+  } catch (error) {
+    refreshFailure = providerFailure(error);
+    refreshNotBeforeMs = Date.now() + refreshAgainMs;
+  }
+  refreshing = null;
+}
+
+function storedLogin(): SignedIn | null {
+  return JSON.parse(sessionStorage.getItem(loginKey) ?? 'null') as SignedIn | null;
+}
+
+function keep(key: string, value: string): void {
+  forget();
+  sessionStorage.setItem(key, value);
+}
+
+function forget(): void {
+  sessionStorage.removeItem(tokenKey);
+  sessionStorage.removeItem(loginKey);
+}
+
+async function refusalOf(response: Response): Promise<string> {
+  const { detail = 'HTTP 401' } = (await response.json().catch(() => ({}))) as { readonly detail?: string };
+  return `You are not signed in: ${detail}.${refreshFailure === null ? '' : ` Refreshing it failed: ${refreshFailure}.`}`;
+}
 
 /** A header holds bytes, so `fetch` rejects characters beyond Latin-1. */
 function asUtf8Bytes(text: string): string {
   return String.fromCharCode(...new TextEncoder().encode(text));
-}
-
-/** Resolves a path against the page's address, which may be below a proxy's path. */
-export function pageUrl(path: string): URL {
-  return new URL(path, location.href.replace(/[?#].*$/s, ''));
 }

@@ -1,7 +1,8 @@
 import { type Cluster, type ClusterEvent, emptyCluster, idOf, type NodeFact, told } from '../model/cluster.ts';
 import { type Incidents, noIncidents, track } from '../model/incidents/tracker.ts';
 import type { NodeEvent, NodeStatus } from '../model/status.ts';
-import { access, pageUrl } from './access.ts';
+import { access } from './access.ts';
+import { pageUrl } from './page-url.ts';
 import { Store } from './store.ts';
 
 const everyMs = 1_000;

@@ -1,0 +1,89 @@
+import {
+  loginPath,
+  loginScopes,
+  loginTokens,
+  providerFailure,
+  scopeParameters,
+  type LoginIssuer,
+  type LoginOptions,
+  type LoginTokens,
+} from '@skerry/protocol';
+import * as oidc from 'openid-client';
+import { pageUrl } from './page-url.ts';
+
+export interface SignedIn extends LoginTokens {
+  readonly issuer: LoginIssuer;
+}
+
+/** Kept in this tab while the browser is at the provider. */
+interface Attempt {
+  readonly issuer: LoginIssuer;
+  readonly checks: Required<Pick<oidc.AuthorizationCodeGrantChecks, 'pkceCodeVerifier' | 'expectedNonce'>> & {
+    readonly expectedState: string;
+  };
+  /** The view to return to. */
+  readonly hash: string;
+}
+
+const attemptKey = 'skerry-sign-in';
+const timeoutSeconds = 10;
+
+export async function readIssuers(): Promise<readonly LoginIssuer[]> {
+  const response = await fetch(pageUrl(loginPath.slice(1)));
+  return response.ok ? ((await response.json()) as LoginOptions).issuers : [];
+}
+
+/** Leaves the page for the provider's, in the authorization code flow with PKCE. */
+export async function beginSignIn(issuer: LoginIssuer): Promise<void> {
+  if (!isSecureContext) throw new Error('a browser allows this only if the console uses HTTPS');
+  const config = await discover(issuer);
+  const checks = {
+    pkceCodeVerifier: oidc.randomPKCECodeVerifier(),
+    expectedState: oidc.randomState(),
+    expectedNonce: oidc.randomNonce(),
+  };
+  const url = oidc.buildAuthorizationUrl(config, {
+    ...scopeParameters(loginScopes(issuer, config.serverMetadata().scopes_supported)),
+    redirect_uri: pageUrl('').href,
+    code_challenge: await oidc.calculatePKCECodeChallenge(checks.pkceCodeVerifier),
+    code_challenge_method: 'S256',
+    state: checks.expectedState,
+    nonce: checks.expectedNonce,
+  });
+  sessionStorage.setItem(attemptKey, JSON.stringify({ issuer, checks, hash: location.hash } satisfies Attempt));
+  location.assign(url);
+}
+
+/** Exchanges the code with which the provider has sent the browser back. Null if the page was opened in another way. */
+export async function finishSignIn(): Promise<SignedIn | null> {
+  const redirected = new URL(location.href);
+  if (!redirected.searchParams.has('state')) return null;
+  const attempt = JSON.parse(sessionStorage.getItem(attemptKey) ?? 'null') as Attempt | null;
+  sessionStorage.removeItem(attemptKey);
+  // The code must not stay in the address bar or the history.
+  history.replaceState(null, '', pageUrl(attempt?.hash ?? ''));
+  dispatchEvent(new HashChangeEvent('hashchange'));
+  if (attempt === null) return null;
+  const { issuer, checks } = attempt;
+  const sent = await oidc.authorizationCodeGrant(await discover(issuer), redirected, checks);
+  return { issuer, ...loginTokens(issuer, sent, { nowMs: Date.now() }) };
+}
+
+export async function refresh({ issuer }: SignedIn, refreshToken: string): Promise<SignedIn> {
+  const sent = await oidc.refreshTokenGrant(await discover(issuer), refreshToken);
+  return { issuer, ...loginTokens(issuer, sent, { nowMs: Date.now(), refreshToken }) };
+}
+
+export async function revoke({ issuer, refreshToken }: SignedIn): Promise<void> {
+  if (refreshToken !== null) await oidc.tokenRevocation(await discover(issuer), refreshToken);
+}
+
+async function discover({ url, clientId }: LoginIssuer): Promise<oidc.Configuration> {
+  // A node accepts such an issuer only on loopback.
+  const execute = url.startsWith('http:') ? [oidc.allowInsecureRequests] : [];
+  try {
+    return await oidc.discovery(new URL(url), clientId, undefined, oidc.None(), { execute, timeout: timeoutSeconds });
+  } catch (error) {
+    throw new Error(`the provider at ${url} is unreachable, or does not allow this page (${providerFailure(error)})`);
+  }
+}
