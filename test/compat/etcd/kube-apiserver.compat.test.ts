@@ -1,66 +1,15 @@
-import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { json, text } from 'node:stream/consumers';
+import { json } from 'node:stream/consumers';
 import { expect } from 'vitest';
-import { freePorts } from '../../lib/ports.ts';
-import { programPath, type Program } from '../lib/programs.ts';
-import { compatTest, type Sandbox } from '../lib/scenario.ts';
+import { startApiServer, untilReady, type ApiServer } from '../lib/kube-apiserver.ts';
+import { compatTest } from '../lib/scenario.ts';
 import { bodyOf, startEtcd } from '../lib/servers.ts';
 
 const configMaps = '/api/v1/namespaces/default/configmaps';
 
-interface ApiServer {
-  readonly program: Program;
-  readonly send: (path: string, body?: object) => Promise<IncomingMessage>;
-}
-
 interface WatchEvent {
   readonly type: string;
   readonly object: { readonly metadata: { readonly name?: string } };
-}
-
-async function startApiServer(sandbox: Sandbox, endpoints: readonly string[]): Promise<ApiServer> {
-  const [port] = await freePorts(1);
-  const token = randomUUID();
-  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  writeFileSync(join(sandbox.directory, 'accounts.key'), privateKey.export({ type: 'sec1', format: 'pem' }));
-  writeFileSync(join(sandbox.directory, 'tokens.csv'), `${token},admin,admin,system:masters\n`);
-  const program = sandbox.start([
-    programPath('kube-apiserver'),
-    `--etcd-servers=${endpoints.map((endpoint) => `http://${endpoint}`).join(',')}`,
-    '--bind-address=127.0.0.1',
-    '--advertise-address=127.0.0.1',
-    // The reconciler rejects a loopback address.
-    '--endpoint-reconciler-type=none',
-    `--secure-port=${port}`,
-    '--cert-dir=.',
-    '--token-auth-file=tokens.csv',
-    '--service-account-issuer=https://localhost',
-    '--service-account-key-file=accounts.key',
-    '--service-account-signing-key-file=accounts.key',
-    '--service-cluster-ip-range=10.0.0.0/24',
-  ]);
-  const send = (path: string, body?: object): Promise<IncomingMessage> =>
-    new Promise((resolve, reject) => {
-      const options = {
-        method: body === undefined ? 'GET' : 'POST',
-        headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
-        ca: readFileSync(join(sandbox.directory, 'apiserver.crt')),
-      };
-      request(`https://127.0.0.1:${port}${path}`, options, resolve).on('error', reject).end(JSON.stringify(body));
-    });
-  await program.prints('Serving securely');
-  const server = { program, send };
-  await untilReady(server);
-  return server;
-}
-
-async function untilReady({ program, send }: ApiServer): Promise<void> {
-  await program.until('readiness', async () => (await text(await send('/readyz'))) === 'ok', 120_000);
 }
 
 /** During an election a request may fail, with or without effect, so a conflict also counts as success. */
