@@ -74,6 +74,14 @@ export class WatchStream implements StreamHandler<WatchRequest> {
     this.#paused.clear();
   }
 
+  /** A token can expire while no event arrives. */
+  onTick(): void {
+    const detail = this.#call.caller.problem();
+    if (detail === null) return;
+    for (const watch of this.#watches.values())
+      if (watch.isCreated) this.#onAnswer(watch, { kind: 'error', code: 'UNAUTHENTICATED', detail });
+  }
+
   onEnd(): void {
     this.#progressAwaited = null;
     this.#awaited?.cancel();

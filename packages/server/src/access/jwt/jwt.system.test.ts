@@ -167,6 +167,13 @@ test('a watch whose token has expired ends instead of skipping an event', async 
   expect(answers.slice(0, -1).filter((answer) => answer.kind !== 'watch' || answer.events.length === 0)).toEqual([]);
 });
 
+test('an idle etcd watch ends when its token expires', async () => {
+  const token = await provider.sign({ exp: inSeconds(1) });
+  const watch = etcd.open('Watch', { token }).send({ create_request: { key: base64('shop/idle') } });
+  expect(await watch.received(1)).toMatchObject([{ created: true }]);
+  expect(JSON.stringify(await watch.received(2).catch(String))).toContain('invalid auth token');
+});
+
 test.each(['bindings/shop', 'issuers/corp'])('deleting %s ends open connections', async (record) => {
   onTestFinished(() => secure.trust(provider, rules));
   const token = await provider.sign();
