@@ -4,7 +4,7 @@ import { isName } from '@skerry/base';
 import { dateOf, parseAll, splitNames } from '@skerry/sockets';
 import { Command } from 'commander';
 import { loopback, makeCertificates, type NodeOrder } from '../certs/folder.ts';
-import { onRun, parseCount, withOutput, type CliContext } from '../command.ts';
+import { collect, onRun, parseCount, withOutput, type CliContext } from '../command.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson, formatTable, type OutputFormat } from '../output.ts';
 import { resolveOutput } from '../settings.ts';
@@ -130,8 +130,4 @@ function textOf(file: string): string {
   } catch (error) {
     throw new CliError(`cannot read ${file}: ${(error as Error).message}`);
   }
-}
-
-function collect(text: string, before: readonly string[] = []): string[] {
-  return [...before, text];
 }

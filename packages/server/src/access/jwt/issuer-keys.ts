@@ -11,7 +11,7 @@ export interface KeysHost {
   readonly onFailure: (issuer: string, failure: string | null) => void;
 }
 
-export const keepKeysMsDefault: number = 7 * 86_400_000;
+const keepKeysMsDefault = 7 * 86_400_000;
 const refreshEveryMs = 600_000;
 const retryEveryMs = 30_000;
 /** Tokens with unknown keys can cause this many fetches in a row, and then one per interval. */
