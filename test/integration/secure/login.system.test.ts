@@ -140,7 +140,8 @@ describe.skipIf(chromiumPath === null)('signing in with oidc-provider (skipped w
     expect((await admin('access explain -', `${token}\n`)).out).toMatch(/^accepted as corp:bob@.*\nshop +shop +yes/s);
 
     changeLogin({ refreshAtMs: 0 });
-    const results = await Promise.all([1, 2, 3].map((at) => start(`set shop/k${at} v`).ended));
+    // In one process, the commands always overlap.
+    const results = await Promise.all([1, 2, 3].map((at) => user(`set shop/k${at} v`)));
     expect(results.map((result) => result.code)).toEqual([0, 0, 0]);
     expect(provider.grants).toEqual(['authorization_code', 'refresh_token']);
 
