@@ -6,13 +6,15 @@ import { decodeHeader, type StateHeader } from './header.ts';
 
 type Source = Pick<StorageReader, 'get'>;
 
-/** The keys of the generation that holds the partition's state. */
+/** The storage keys of the partition's current state. A partition's state is stored under one generation at a time. */
 export function activeKeys(storage: Source, partition: number): StateKeys {
   const id = partitionId(partition);
   return stateKeys(id, storage.get(raftKeys(id).generation)?.[0] ?? 0);
 }
 
-/** The stored records of the keys under `prefix` that sort after `after`; '' is before all keys. */
+/**
+ * The storage range of the user keys under `prefix` that sort after `after`. An empty `after` starts at the first key.
+ */
 export function userRange(keys: StateKeys, prefix: string, after = ''): Pick<StorageRange, 'from' | 'to'> {
   const end = prefixEnd(prefix);
   const isInside = after !== '' && compareText(after, prefix) >= 0;
@@ -22,7 +24,10 @@ export function userRange(keys: StateKeys, prefix: string, after = ''): Pick<Sto
   };
 }
 
-/** By partition. All headers are written together, so there are as many as partitions, or none. */
+/**
+ * The state headers of all partitions, indexed by partition. They are written together, so storage has either all of
+ * them or none.
+ */
 export function storedHeaders(storage: Source): StateHeader[] {
   const headers: StateHeader[] = [];
   for (;;) {

@@ -5,8 +5,9 @@ import { encoded, type Field } from './record.ts';
 export type Tags<T> = { readonly [Name in keyof T]-?: readonly [tag: number, field: Field<NonNullable<T[Name]>>] };
 
 /**
- * Optional fields that a reader skips if it does not know them: their number, and then the tag, length and bytes of each. A field that is
- * undefined is not written. A reader also ignores bytes at the end of a field, so a later release can append to one.
+ * Encodes optional fields so that a reader can skip the ones it does not know. The layout is the number of fields, and
+ * then the tag, length and bytes of each. An undefined field is not written. A reader also ignores extra bytes at the
+ * end of a field, so a later release can append to it.
  */
 export function tagged<T extends object>(tags: Tags<T>): Field<Partial<T>> {
   const all = Object.entries<readonly [number, unknown]>(tags).map(([name, [tag, field]]) => {
@@ -31,7 +32,7 @@ export function tagged<T extends object>(tags: Tags<T>): Field<Partial<T>> {
   };
 }
 
-/** A field whose presence is its value. */
+/** A field without content: it is true if it is present. */
 export const flag: Field<true> = { write: () => {}, read: () => true };
 
 /** Moves past tagged fields without decoding them. */

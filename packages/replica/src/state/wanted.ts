@@ -4,16 +4,18 @@ import { lockOfLease, touchOfLease, type Touch } from './transactions/locks.ts';
 import type { Machine } from './machine.ts';
 import { partOf, textOfName, touchOfTxn } from './transactions/spanning-txn.ts';
 
-/** A command that has to wait while others hold its keys. */
+/**
+ * The key locks that a command needs. The command waits while a cross-partition transaction holds a conflicting lock.
+ */
 export interface Wanted {
-  /** Tells copies of one command from others. */
+  /** Identifies the command, so that a duplicate is not queued twice. */
   readonly name: string;
   readonly touch: Touch;
 }
 
 /**
- * What a command needs for itself; null: nothing that transactions hold. What other regions send is let through: it merges, whatever is
- * under way here.
+ * The locks that a command needs, or null if it never waits. Writes from other regions never wait, because they merge
+ * regardless of local transactions.
  */
 export function wantedBy(machine: Machine, command: Command): Wanted | null {
   switch (command.kind) {
@@ -30,7 +32,7 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
       return named(command, { writes: [command.key], reads: [] });
     case 'txn':
       return named(command, touchOfTxn(command));
-    // Only a region with several partitions holds keys, and there a program is rejected before it reads any.
+    // Only a region with several partitions locks keys, and such a region rejects a program before it reads any key.
     case 'program':
       return null;
     case 'promote':
@@ -40,7 +42,7 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
       return named(command, touchOfLease(machine.leases, command.lease));
     case 'txnPrepare': {
       const name = textOfName(command.txn);
-      // It is back from the others.
+      // This partition has already prepared the transaction and holds its locks.
       if (machine.spanning.prepared.has(name)) return null;
       return { name, touch: touchOfTxn(partOf(command.txn, machine.partition)) };
     }
@@ -54,8 +56,8 @@ function named({ kind, id }: Extract<Command, { id: unknown }>, touch: Touch): W
 }
 
 /**
- * A write that was on its way when the partition split, of a key that has gone. It leaves no trace here: its node sees the split, too, and
- * hands it to the partition that has the key.
+ * True if the write was in flight during a split and has a key that moved to the other half. This partition ignores it:
+ * the submitting node also sees the split, and resubmits the write to the key's new partition.
  */
 export function isForOthers({ owns }: Machine, command: Command): boolean {
   if (command.kind === 'txn')

@@ -1,10 +1,14 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { bool, node, optional, record, replica, text, type Field } from '../record.ts';
 
+/**
+ * A node in the region's member list. `replica` is its incarnation, the ID of its data directory, or null if that is
+ * not known yet.
+ */
 export interface MemberRecord {
   readonly node: NodeId;
   readonly replica: ReplicaId | null;
-  /** The node itself said that it is this incarnation; else the operator did. */
+  /** True if the node announced this incarnation itself, and false if the operator specified it. */
   readonly announced: boolean;
   readonly learner: boolean;
   readonly peerUrl: string;

@@ -5,8 +5,8 @@ import { encoded, decoded } from '../record.ts';
 import { memberLayout, type MemberRecord } from './member-record.ts';
 
 /**
- * The region's members as the operator wants them, with their incarnations and addresses: kept in partition 0. The
- * leaders of all partitions bring their groups in line with it.
+ * The desired members of the region, with their incarnations and addresses. Partition 0 stores the list, and the leader
+ * of each partition changes its Raft group to match.
  */
 export class Members {
   readonly #keys: StateKeys;
@@ -26,14 +26,14 @@ export class Members {
   }
 
   /**
-   * A member tells about itself. An incarnation is taken over only where none is recorded: a node that lost its data
-   * folder does not become a member again by announcing itself.
+   * Records a member's own incarnation and addresses, and returns true if anything changed. A different incarnation
+   * never replaces a recorded one, so a node that lost its data directory cannot rejoin by announcing itself.
    */
   announce(member: MemberRecord): boolean {
     const known = this.find(member.node);
     if (known === null || (known.replica !== null && known.replica !== member.replica)) return false;
-    // The operator named this incarnation in place of one that may never have told its own: that one still has to leave
-    // every group, however soon the new one is heard of.
+    // If the operator specified this incarnation, `announced` stays false. It may replace an incarnation that never
+    // announced itself, which must still be removed from every Raft group, however soon the new one appears.
     const announced = known.replica === null || known.announced;
     return this.#put(known, { ...member, learner: known.learner, announced });
   }

@@ -5,29 +5,29 @@ import type { StagedStore } from '../../store/staged-store.ts';
 import { count, list, node, record, text, encoded, decoded, type Field } from '../record.ts';
 import { activeKeys } from '../stored.ts';
 
-/** What the operators want of placement. */
+/** The operator's settings for partition placement. */
 export interface PlacementRules {
-  /** Of each partition. */
+  /** The replication factor: the number of replicas of each partition. */
   readonly copies: number;
-  /** Members that are to hold nothing. */
+  /** Members from which all partitions are to be moved away. */
   readonly drained: readonly NodeId[];
 }
 
-/** What a member says of itself. */
+/** The placement settings that a member reports about itself. */
 export interface MemberTraits {
   readonly node: NodeId;
-  /** What fails together, such as a rack; empty: the member stands alone. */
+  /** The member's failure domain, such as a rack. Empty if it shares none with other members. */
   readonly zone: string;
-  /** How much it takes beside the others, in hundredths; 100 is usual. */
+  /** The member's capacity relative to other members, in percent. The default is 100. */
   readonly weight: number;
-  /** How many nodes its operator wants each partition on. */
+  /** The replication factor that is configured on this member. */
   readonly copies: number;
 }
 
-/** Where the partitions are to be. Partition 0 is on every member, and not in here. */
+/** The desired placement. `holders` lists the nodes of each partition except partition 0, which is on every member. */
 export interface PlacementTable extends PlacementRules {
   readonly holders: ReadonlyMap<PartitionId, readonly NodeId[]>;
-  /** Of those that have any. */
+  /** The settings of the members that have reported any. */
   readonly traits: ReadonlyMap<NodeId, MemberTraits>;
 }
 
@@ -42,7 +42,10 @@ export const traitsLayout: Field<MemberTraits> = record<MemberTraits>({
 });
 const allTraits = list(traitsLayout);
 
-/** The region's table of places, kept in partition 0. The leaders of the other partitions bring their groups in line with it. */
+/**
+ * The region's placement table, stored in partition 0. The leader of each other partition changes its Raft group to
+ * match.
+ */
 export class Placement {
   readonly #from: string;
   readonly #to: string;
@@ -53,7 +56,7 @@ export class Placement {
     this.#store = store;
   }
 
-  /** null: there is none, and every member holds everything. */
+  /** Returns null if there is no table, in which case every member hosts every partition. */
   table(): PlacementTable | null {
     const rules = decoded(rulesLayout, this.#store.get(this.#keyOf(0)));
     if (rules === null) return null;
@@ -75,7 +78,7 @@ export class Placement {
     return this.#traits().find(({ node: one }) => one === member) ?? null;
   }
 
-  /** `traits` null: the member has none any more. */
+  /** Stores a member's placement settings, or removes them if `traits` is null. */
   setTraits(of: NodeId, traits: MemberTraits | null): void {
     const before = this.#traits();
     const others = before.filter(({ node: one }) => one !== of);
@@ -87,18 +90,18 @@ export class Placement {
     return decoded(allTraits, this.#store.get(this.#traitsKey)) ?? [];
   }
 
-  /** Between the rules and the first partition. */
+  /** This storage key sorts between those of the rules and of partition 1. */
   get #traitsKey(): string {
     return `${this.#keyOf(0)}t`;
   }
 
-  /** The rules stand in the place of partition 0. */
+  /** The storage key of a partition's node list. The key of partition 0 holds the rules instead. */
   #keyOf(partition: number): string {
     return `${this.#from}${hex(partition, 4)}`;
   }
 }
 
-/** The region has placed the partition on other nodes than this one, and this one knows it. */
+/** True if the stored placement table assigns the partition only to nodes other than `node`. */
 export function isPlacedElsewhere(storage: StorageReader, partition: number, node: NodeId): boolean {
   const { from } = activeKeys(storage, 0).range('p');
   return partition !== 0 && decoded(nodes, storage.get(from + hex(partition, 4)))?.includes(node) === false;

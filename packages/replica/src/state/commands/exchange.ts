@@ -9,7 +9,7 @@ import { takenAwayLayout } from '../values/taken-away.ts';
 import { join, merge } from '../values/exchanged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
 
-/** What comes by exchange of states. */
+/** The commands that apply the results of anti-entropy with another region. */
 export type ExchangeCommand =
   | ({ readonly kind: 'joinValues' } & JoinedValues)
   | ({ readonly kind: 'mergeValues' } & MergedValues)
@@ -36,7 +36,8 @@ export const exchange: Changes<ExchangeCommand> = {
     code: 18,
     fields: { region, positions: positionsLayout, values: valuesLayout },
     apply(machine, merged) {
-      // Asked for before this region was told that it is out; what it is given now is compared with what is there.
+      // Ignore a page that was requested before this region learned of its eviction. Re-seeding compares the values
+      // that it receives with the local ones.
       if (!machine.regions.isReplacing()) merge(machine, merged);
     },
   },

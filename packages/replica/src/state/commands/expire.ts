@@ -2,7 +2,10 @@ import { expire } from '../expiry.ts';
 import type { Changes } from '../machine.ts';
 import { retentionLayout, type Retention } from '../retention.ts';
 
-/** Ends what is over by cluster time. It carries the leader's retention settings, so every replica uses the same. */
+/**
+ * Removes the records that have expired by cluster time. The command carries the leader's retention settings, so that
+ * every replica uses the same ones.
+ */
 export interface ExpireCommand {
   readonly kind: 'expire';
   readonly retention: Retention;

@@ -10,14 +10,17 @@ import { trim } from '../history/trimming.ts';
 import { valueAt, type Changes, type Writes } from '../machine.ts';
 import { bool, count, replica, text } from '../record.ts';
 
-/** The writes by which clients give up past revisions. */
+/** The client writes that erase or hide past revisions. */
 export type PurgeCommand =
   /** Erases the key's past values, here and in every other region. */
   | { readonly kind: 'purge'; readonly id: CommandId; readonly key: string }
   /** Hides the revisions below `revision` from the front ends, and erases nothing. */
   | { readonly kind: 'compact'; readonly id: CommandId; readonly revision: number };
 
-/** `bytesMax` and `ageMs` are the leader's settings, so that every replica uses the same. */
+/**
+ * The commands that maintain the history. `bytesMax` and `ageMs` are the leader's settings, so that every replica uses
+ * the same limits.
+ */
 export type HistoryCommand =
   | {
       readonly kind: 'historySwitch';
@@ -27,9 +30,12 @@ export type HistoryCommand =
     }
   /** One step of trimming, and one of scrubbing. */
   | { readonly kind: 'historyUpkeep'; readonly ageMs: number; readonly bytesMax: number }
-  /** The purges of another region, from a state exchange. */
+  /** Applies the purges of another region, which arrived by anti-entropy. */
   | { readonly kind: 'adoptPurges'; readonly purges: readonly PurgedKey[] }
-  /** The state, whose region log is `origin`, replaces an earlier life of the region, so the revisions of that life are skipped. */
+  /**
+   * Skips the revisions that the region may have used before it was restored. It applies only if the current region log
+   * is `origin`.
+   */
   | { readonly kind: 'historyRestored'; readonly origin: ReplicaId };
 
 export const purges: Writes<PurgeCommand> = {
@@ -70,7 +76,8 @@ export const history: Changes<HistoryCommand> = {
       if (generation <= facts.generation) return;
       noteFeature(revisionsFeature, header);
       log.flush();
-      // Even if history is on already: a partition that missed a switch has to drop what the others have dropped.
+      // Do this even if history is already on: a partition that missed a switch must drop the history that the other
+      // partitions have dropped.
       if (isEnabled) facts.baseRevision = ++facts.revision;
       const isComplete = facts.generation === 0 && header.context.isEmpty;
       Object.assign(facts, { generation, isEnabled, bytesMax, oldestRevision: facts.revision });

@@ -19,10 +19,10 @@ export type LeaseCommand =
       readonly owner: string | null;
       readonly session: SessionSettings | null;
     }
-  /** Ends some keys of a keyless lease, ahead of a revocation that has too many for one step. */
+  /** Deletes or releases some keys of a keyless lease, ahead of a revocation that has too many for one step. */
   | { readonly kind: 'leaseDrain'; readonly id: CommandId; readonly lease: string }
   | { readonly kind: 'leaseKeepAlive'; readonly id: CommandId; readonly lease: string }
-  /** Deletes the keys that hang on it. */
+  /** Ends the lease and deletes the keys that are attached to it. */
   | { readonly kind: 'leaseRevoke'; readonly id: CommandId; readonly lease: string };
 
 export const leases: Writes<LeaseCommand> = {
@@ -90,7 +90,8 @@ export const leases: Writes<LeaseCommand> = {
       const found = machine.leases.find(lease);
       const isFound = found !== null;
       endLease(machine, lease);
-      // Also of one that is not here: the node that was to tell the others of an earlier revocation may have died.
+      // Number the revocation even if the lease does not exist here. The node that had to forward an earlier revocation
+      // to the other partitions may have crashed.
       const ordered = nextOrder(machine, { lease, ttlMs: 0, isFound });
       return (
         ordered ?? (isFound ? resultOf(machine, { ...found, ttlMs: 0 }) : { kind: 'error', code: 'LEASE_NOT_FOUND' })
@@ -110,14 +111,20 @@ function resultOf(
   return { kind: 'leaseAt', ttlMs, revision: history.facts.revision };
 }
 
-/** null: the partition never began to split. */
+/**
+ * Numbers a grant or revocation for forwarding (see `lease-order.ts`). Returns null if the partition never began to
+ * split.
+ */
 function nextOrder({ header }: Machine, what: Pick<Ordered, 'lease' | 'ttlMs' | 'isFound'>): Ordered | null {
   if (header.split.modulus === 0) return null;
   header.split = { ...header.split, leaseOrder: header.split.leaseOrder + 1 };
   return { kind: 'leaseOrder', ...what, order: header.split.leaseOrder, atMs: header.clusterMs };
 }
 
-/** A lease of the same name that is still here has ended at the root. Nobody asks for the result again. */
+/**
+ * Applies a grant or revocation that was forwarded from the initial partition. An older lease of the same name has
+ * already ended there, so it ends here too. The result is not stored, because no retry needs it.
+ */
 function obey(machine: Machine, { lease, ttlMs, order }: Omit<LeaseOrder, 'atMs'>): CommandResult {
   const found = machine.leases.find(lease);
   if (found === null || found.order < order) {

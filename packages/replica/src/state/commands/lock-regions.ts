@@ -21,7 +21,10 @@ interface RuleChange {
   readonly region: RegionId | null;
 }
 
-/** These have IDs although no client sends them, so that a restored region holds them back like any write until it has a new log. */
+/**
+ * These commands have IDs although no client sends them, so that a restored region holds them back like any write until
+ * it has a new log.
+ */
 export type LockRegionCommand =
   | ({ readonly kind: 'lockRegionSet'; readonly id: CommandId } & RuleChange)
   /** Brings the region's record up to date with those of the other regions. */
@@ -80,7 +83,7 @@ function refusalOfRule({ prefix, region }: RuleChange, { next: own, view }: Lock
   const rule = own.rules.find((one) => one.prefix === prefix);
   if (rule === undefined && own.rules.length >= lockRulesMax)
     return rejection('LIMIT_EXCEEDED', `at most ${lockRulesMax} prefixes can have or have had a lock-region rule`);
-  // A region that still has the claim can take back a change that is not in effect yet.
+  // A region that still has the claim can revert a change that is not in effect yet.
   if (rule?.region == null || !view.peers.includes(rule.region) || rule.claim === 'exclusive') return null;
   return rejection(
     'WRONG_LOCK_REGION',

@@ -3,14 +3,14 @@ import type { Changes } from '../machine.ts';
 import { memberLayout, type MemberRecord } from '../cluster/member-record.ts';
 import { node, replica } from '../record.ts';
 
-/** All but `admit` are for partition 0, which has the directory. */
+/** Membership changes. All except `admit` go to partition 0, which stores the member list. */
 export type MemberCommand =
-  /** A node tells its incarnation and addresses. */
+  /** A node reports its own incarnation and addresses. */
   | { readonly kind: 'announce'; readonly member: MemberRecord }
-  /** The operator's will. `replica` null keeps the recorded one. */
+  /** An operator adds or changes a member. If `member.replica` is null, the recorded incarnation stays. */
   | { readonly kind: 'memberSet'; readonly member: MemberRecord }
   | { readonly kind: 'memberRemove'; readonly node: NodeId }
-  /** This partition's group takes the node in under this incarnation from now on. */
+  /** Records the incarnation under which the node belongs to this partition's Raft group. */
   | { readonly kind: 'admit'; readonly node: NodeId; readonly replica: ReplicaId };
 
 export const members: Changes<MemberCommand> = {

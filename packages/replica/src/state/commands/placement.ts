@@ -6,12 +6,12 @@ import { count, list, node } from '../record.ts';
 import { isFinalized } from '../cluster-version.ts';
 import { moveVoterRecord } from '../legacy/voter-slot.ts';
 
-/** Of partition 0, which has the table of places. */
+/** Changes to the placement table, which partition 0 stores. */
 export type PlacementCommand =
   | { readonly kind: 'placementRules'; readonly rules: PlacementRules }
-  /** From now on the partition is to be on these nodes. Its leader sees to it. */
+  /** Assigns the partition to these nodes. The partition's leader then moves the replicas. */
   | { readonly kind: 'place'; readonly partition: number; readonly holders: readonly NodeId[] }
-  /** A member tells where it stands and how much it takes. */
+  /** A member reports its zone, weight and replication factor. */
   | { readonly kind: 'memberTraits'; readonly traits: MemberTraits };
 
 export const placement: Changes<PlacementCommand> = {
@@ -20,7 +20,7 @@ export const placement: Changes<PlacementCommand> = {
     fields: { rules: rulesLayout },
     apply({ placement: all, header, outcome }, { rules }) {
       all.setRules(rules);
-      // Whoever comes later has to understand it.
+      // Record the feature, because any node that joins later must support it.
       header.features = new Set([...header.features, 'placement']);
       outcome.membersChanged = true;
     },

@@ -50,7 +50,10 @@ export const withoutHistory: Rejection = {
   detail: 'this region records no history; turn it on with `skerry history enable`',
 };
 
-/** The receiving node has checked both, but a split or a change of the history can reach the log first. */
+/**
+ * The receiving node has checked both conditions, but a split or a command that disables history can reach the log
+ * first.
+ */
 function unavailable({ header }: Machine): Rejection | null {
   if (header.split.modulus > 0) return severalPartitions;
   return header.history.isEnabled ? null : withoutHistory;

@@ -4,7 +4,7 @@ import { commandId, type CommandId } from '../command-id.ts';
 import { mayDropRepeated, type FirstAttempt } from '../idempotency.ts';
 import { promotionLayout, type Promotion } from '../promotion/promotion.ts';
 
-/** A quorum-less write takes effect. */
+/** Commits a quorum-less write. */
 export interface PromoteCommand {
   readonly kind: 'promote';
   readonly id: CommandId;
@@ -20,24 +20,26 @@ export const promotions: Changes<PromoteCommand> = {
   },
 };
 
-/** Each dot takes effect once; the merge rule of the key's type decides. */
+/** Applies a pending write at most once per dot. The merge rule of the key's type decides the outcome. */
 function promote(machine: Machine, { id, write }: PromoteCommand): void {
   const { header, outcome, sessions, receipts, values } = machine;
   const { key, op } = write;
   const { dot } = op;
-  // While the state is being replaced, writes stay pending.
+  // During a legacy re-seeding, writes stay pending.
   if (header.context.has(dot) || header.reseeding !== null) return;
   outcome.settled.push({ dot, key });
-  // It was accepted before a split. Both halves hear of it, so that neither misses a number.
+  // The write was accepted before a split. Both halves record its dot, so that neither has a gap in its causal context.
   if (!machine.owns(key)) return values.settle(dot);
   const session = machine.sessionOf(id, header.sessionQuorumlessHorizonMs);
   if (session === null) return reject(machine, write, 'SESSION_EXPIRED');
   sessions.setQuorumless(id.client, session);
   const fate = sessions.fateOf(id);
   if (fate !== null) {
-    // Its client had it fenced: that told that it is not applied, so it is not, but it was acknowledged too.
+    // A fence has already reported the write as not applied, so it must not take effect. It was also acknowledged, so
+    // it goes to the conflict ledger.
     if (fate === 'done') return reject(machine, write, 'FENCED');
-    // The client's retry was accepted by two nodes; the other copy was here first, and what became of it became of this one.
+    // Two nodes accepted the same write because the client retried. The other duplicate was promoted first, and this
+    // one gets the same receipt.
     const first = receipts.firstOf(id);
     settleCopy(machine, write, first?.dot ?? null);
     receipts.settle({ dot, receipt: first?.receipt ?? { state: fate, stamp: null, reason: null }, write: null }, key);
@@ -58,7 +60,9 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
   outcome.results.push({ id, result });
 }
 
-/** `write` has already taken effect under the dot `first`, which is null if it is not known. */
+/**
+ * Settles a duplicate of a write that has already taken effect under the dot `first`, which is null if it is not known.
+ */
 function settleCopy({ copies, values }: Machine, write: Promotion, first: Dot | null): void {
   if (first !== null) copies.add(write.op, first, values.read(write.key)?.value ?? null);
   if (first === null || !values.replaceFirst(write, first)) values.settle(write.op.dot);

@@ -6,16 +6,17 @@ import type { LogPiece, NextLog, RegionChange, Reports } from '../regions/region
 import { nodesLayout, reportLayout } from '../regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 
+/** The commands of cross-region replication. `Regions` applies most of them. */
 export type RegionCommand =
-  /** Taken from the position that the state has. */
+  /** Applies entries of another region's log, but only those that directly follow this partition's position. */
   | ({ readonly kind: 'remote' } & LogPiece)
   | ({ readonly kind: 'regionSet' } & RegionChange)
   | ({ readonly kind: 'retain' } & Reports)
   | { readonly kind: 'goByNames' }
   | { readonly kind: 'safeEviction' }
-  /** The rest of the transactions that are held back from this log will never come. */
+  /** Discards the held-back transactions of this log, because their missing parts will never arrive. */
   | { readonly kind: 'discardHeld'; readonly origin: ReplicaId }
-  /** Of partition 0. */
+  /** Stores this region's voter record. Only partition 0 has one. */
   | { readonly kind: 'voterRecord'; readonly record: VoterRecord }
   | ({ readonly kind: 'nextLog' } & NextLog)
   /** Like `nextLog`, but the leases continue. It needs a finalized cluster. */
@@ -75,7 +76,8 @@ export const regions: Changes<RegionCommand> = {
     code: 49,
     fields: { ended: replica, at: stamp, keptDots: count },
     apply({ regions: all, leases, header }, log) {
-      // All regions delete what hangs on leases of an ended log: their holders must hear that they are over.
+      // All regions delete the keys that are attached to leases of an ended log, so the clients must learn that these
+      // leases have expired.
       if (log.ended === header.origin) leases.endAll(header.clusterMs);
       all.beginLog(log);
     },

@@ -42,7 +42,10 @@ function isStillDue(machine: Machine, key: string, op: Operation): boolean {
   return !lost.some((dot) => isLocalWrite(machine, dot));
 }
 
-/** True if this region has made the write. The writes from before it was rebuilt or restored come from other regions. */
+/**
+ * True if this incarnation of the region made the write. Writes from before a rebuild or restore count as those of
+ * another region.
+ */
 export function isLocalWrite({ header, regions, receipts }: Machine, dot: Dot): boolean {
   if (header.origins.has(dot.replica)) return dot.replica === header.origin;
   if (header.replicaRegions.get(dot.replica) !== regions.own) return false;

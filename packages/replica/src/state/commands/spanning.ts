@@ -33,27 +33,40 @@ import { wholeLayout, type Whole } from '../regions/whole.ts';
 import { isFinalized } from '../cluster-version.ts';
 
 /**
- * What a transaction over several partitions puts into their logs, in this order. `id`: names it in the log that it is for, where a leader
- * takes no second copy while it has one.
+ * The commands of the two-phase commit of a cross-partition transaction, in protocol order. `id` identifies the command
+ * in the receiving partition, whose leader ignores duplicates while it is proposing one.
  */
 export type SpanningCommand =
-  /** To partition 0, which every node has: whoever comes later has to understand them. */
+  /**
+   * Records in partition 0, which every node hosts, that cross-partition transactions are in use. Nodes that join later
+   * must support them.
+   */
   | { readonly kind: 'txnInUse' }
-  /** Likewise, and to the home of one that other regions are to see as a whole. */
+  /**
+   * Like `txnInUse`, for transactions that other regions must apply atomically. It also goes to the transaction's home
+   * partition.
+   */
   | { readonly kind: 'txnAbroad' }
-  /** To each participant in turn. */
+  /** Makes a participant lock its keys and vote. It goes to one participant after the other. */
   | ({ readonly kind: 'txnPrepare'; readonly id: CommandId } & Preparation)
-  /** Back to its home, with all votes. A kind of its own: a late copy of what came first must not be taken for it. */
+  /**
+   * Returns all votes to the home partition. It is a separate kind so that a late duplicate of `txnPrepare` is not
+   * mistaken for it.
+   */
   | ({ readonly kind: 'txnDecide'; readonly id: CommandId } & Preparation)
-  /** To its home: is it over? A node asks that has to answer its client, or `holders`, which are told if it was given up. */
+  /**
+   * Asks the home partition whether the transaction has ended. The sender is either the node that must respond to the
+   * client, or a waiting participant. If the transaction was aborted, the home partition notifies the partitions in
+   * `holders`.
+   */
   | { readonly kind: 'txnAsk'; readonly id: CommandId; readonly holders: readonly PartitionId[] }
-  /** The same from holders, of one whose plan is not 0. */
+  /** Like `txnAsk` from a participant, for a transaction whose `plan` is not 0. */
   | { readonly kind: 'txnAskOf'; readonly name: SpanningName; readonly holders: readonly PartitionId[] }
-  /** From its home to each other participant. */
+  /** Carries the decision from the home partition to each other participant. */
   | ({ readonly kind: 'txnEnd' } & End)
-  /** The same of one that other regions are to see as a whole. */
+  /** Like `txnEnd`, with the write set that other regions need to apply the transaction atomically. */
   | ({ readonly kind: 'txnEndWhole'; readonly whole: Whole } & End)
-  /** From a participant that knows the end to its home. */
+  /** A participant confirms to the home partition that it has applied the decision. */
   | {
       readonly kind: 'txnEnded';
       readonly id: CommandId;
@@ -127,12 +140,14 @@ function ask(machine: Machine, name: SpanningName, holders: readonly PartitionId
   if (holders.length > 0) giveUp(machine, name, holders);
 }
 
-/** At its home: the attempt was given up for a split, and the write is still open. */
+/** True if the home partition aborted this attempt because of a split. The client's write is then still undecided. */
 function isOutdated({ sessions }: Machine, name: SpanningName): boolean {
   return sessions.fateOf(attemptId(name)) !== null;
 }
 
-/** What is still on its way comes too late. */
+/**
+ * Records in the session that the attempt has ended, so that commands for it that are still in flight have no effect.
+ */
 function noteEnd(machine: Machine, id: CommandId): void {
   const session = machine.ownSessionOf(id);
   if (!session.done.has(id.sequence))
@@ -143,8 +158,9 @@ function finish(machine: Machine, { id, name, end }: End, whole: Whole | undefin
   const { header, outcome } = machine;
   const one = machine.spanning.prepared.get(textOfName(name));
   if (one !== undefined) {
-    // What took effect now would be gone when the state is replaced. Its home says it again. But a region takes a state only from one
-    // with the same slices, so a split cannot wait for that: then it stands in the new log, which is applied once more.
+    // During a legacy re-seeding, ignore the decision, because its writes would be lost when the state is replaced. The
+    // home partition resends it. A closing split cannot wait, since re-seeding needs a region with the same hash
+    // ranges. The writes then go into the new region log, which is applied again after the re-seeding.
     if (header.reseeding !== null && header.split.stage !== 'closes') return;
     note(machine, one.preparation.txn, { end, whole });
     carryOut(machine, one.preparation, end);
@@ -154,14 +170,18 @@ function finish(machine: Machine, { id, name, end }: End, whole: Whole | undefin
   outcome.ended.push(name);
 }
 
-/** Its keys are free: whoever held them has gone before this is called. */
+/**
+ * Locks this partition's keys and adds its vote, or decides if this is the home partition and all votes are in. The
+ * keys are free, because the command has waited for conflicting locks.
+ */
 function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly id: CommandId }): void {
   const { header, partition: here } = machine;
-  // Should another one take a copy that comes after it has forgotten the end, the home gives that up.
+  // If another participant has forgotten the transaction and prepares a late duplicate, the home partition aborts that.
   const session = here === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.ownSessionOf(id);
   const participants = participantsOf(txn);
   if (session === null || isOver(session, id) || (here === txn.home && isOutdated(machine, txn))) {
-    // Its client has had it fenced. Or this is a late copy: then the others know the end, and say so.
+    // Either the client has fenced the transaction, or this is a late duplicate. In the second case the participants
+    // already know the outcome, and only confirm it.
     if (here === txn.home) giveUp(machine, txn, participants);
     return;
   }
@@ -171,7 +191,7 @@ function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly 
   }
   noteFeature(spanningFeature, header);
   const isKnown = machine.spanning.prepared.has(textOfName(txn));
-  // It is said again, after the split.
+  // No new transaction is prepared while a split is closing. The command is resent after the split.
   if (!isKnown && header.split.stage === 'closes') return;
   if (!isKnown) for (const recording of machine.recordings) recording.voted(textOfName(txn), header.applied);
   const all = isKnown ? votes : [...votes, voteOf(machine, { txn, votes })];
@@ -180,7 +200,10 @@ function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly 
   machine.spanning.prepare({ preparation: { txn, votes: all }, touch: touchOfTxn(partOf(txn, here)) });
 }
 
-/** As any write while the state is being replaced; a split waits for its keys. */
+/**
+ * Ends the transaction as not applied, like any write during a legacy re-seeding. It cannot stay open, because a split
+ * is waiting for its locks.
+ */
 function refuse(machine: Machine, txn: SpanningTxn, session: Session): void {
   const { id } = txn;
   const result = { kind: 'notApplied' } as const;
@@ -189,7 +212,10 @@ function refuse(machine: Machine, txn: SpanningTxn, session: Session): void {
   giveUp(machine, txn, participantsOf(txn));
 }
 
-/** All participants hold their keys, so this is the moment at which it takes effect. */
+/**
+ * Commits or aborts in the home partition. All participants hold their locks, so this is the transaction's
+ * linearization point.
+ */
 function decide(machine: Machine, { txn, votes }: Preparation, session: Session): void {
   const { id, home, plan } = txn;
   const succeeded = votes.every((vote) => vote.holds);
@@ -216,7 +242,10 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   machine.spanning.decide({ name: { id, home, plan }, end, left, whole });
 }
 
-/** It is over, and these may not know it. Of what was decided they are told that. */
+/**
+ * Aborts the transaction and schedules the notification of `holders`, which may still hold locks. If a decision is
+ * already recorded, they receive that instead.
+ */
 function giveUp({ spanning: all }: Machine, { id, home, plan }: SpanningName, holders: readonly PartitionId[]): void {
   const text = textOfName({ id, home, plan });
   if (all.decisions.has(text)) return;
@@ -235,16 +264,17 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
     const moved = { refusal: 'MOVED', results: [] } as const;
     return { partition: machine.partition, holds: false, then: moved, otherwise: moved, stamp };
   }
-  // Whatever is written meanwhile has later ones.
+  // Advance the clock, so that writes between the vote and the commit get later timestamps.
   machine.header.clock = stamp;
   const branchOf = (name: 'then' | 'otherwise', all: readonly SpanningOperation[]): Vote['then'] => {
     const branch = all.filter((operation) => operation.kind !== 'letIn');
-    // Nobody else changes these keys before the branch is applied, so its results are known now.
+    // The locks keep other local writes off these keys until the branch is applied, so its results are already known.
     const evaluated = new NativeTxn(machine, { compares: [], then: branch, otherwise: [] });
     const results = evaluated.resultsWith((put) => stampOfSet(machine, put.namedLease, stamp));
     const isTooLarge = bytesOf([...votes.flatMap((vote) => vote[name].results), ...results]) > txn.readBytesMax;
     const refusal = evaluated.refusal ?? (isTooLarge ? 'TXN_TOO_LARGE' : null);
-    // Nobody is told them, and every log on the way would have them.
+    // Drop the results of a refused branch. No client receives them, and they would be copied into the log of each
+    // later participant.
     return { refusal, results: refusal === null ? results : [] };
   };
   return {
@@ -258,7 +288,10 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
   };
 }
 
-/** What another region wrote is let in once every partition has its part. */
+/**
+ * False for a `letIn` operation whose write has not arrived yet. Another region's transaction is applied only once
+ * every partition has its part.
+ */
 function isHere({ regions }: Machine, operation: SpanningOperation): boolean {
   return operation.kind !== 'letIn' || regions.arrivals.has(operation.name, operation, operation.isLate);
 }
@@ -272,7 +305,7 @@ function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): St
   return { ...stamp, replica: leaseMark(header.origin, { key: null }) };
 }
 
-/** What this partition writes for it is not all. */
+/** If this partition writes for the transaction, adds the full write set to its region-log entry. */
 function note(
   { partition: here, values }: Machine,
   txn: SpanningTxn,
@@ -282,7 +315,10 @@ function note(
   if (partOf(txn, here)[end].some(({ kind }) => kind !== 'get')) values.own.isPartOf(whole);
 }
 
-/** This partition's part of the branch; of several writes of one key, the last. */
+/**
+ * Applies this partition's part of the chosen branch. If the branch writes a key several times, only the last write is
+ * applied.
+ */
 function carryOut(machine: Machine, { txn, votes }: Preparation, end: Ending): void {
   const vote = votes.find((one) => one.partition === machine.partition);
   if (end === 'neither' || vote === undefined) return;
@@ -307,7 +343,7 @@ function setPrepared(
   const request = { type: 'register', value, flags: BigInt(flags) } as const;
   const write = (): WriteResult => machine.values.write(key, request, lease ?? null, stamp);
   if ('stamp' in write()) return;
-  // Another region has made a value of another type of it meanwhile.
+  // Another region has changed the key to another type since the vote.
   deleteKey(machine, key);
   assert('stamp' in write(), 'what is decided cannot fail', { key });
 }

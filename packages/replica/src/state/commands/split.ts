@@ -3,12 +3,18 @@ import type { StateHeader } from '../header.ts';
 import type { Changes } from '../machine.ts';
 import { count } from '../record.ts';
 
-/** `modulus`: that of the slice which is meant, so that a late copy splits no half. */
+/**
+ * The commands of a partition split. `modulus` identifies the hash range to split, so that a late duplicate does not
+ * split one of its halves.
+ */
 export type SplitCommand =
-  /** To partition 0: the region is to have so many partitions. Their leaders see to it. */
+  /** Records the desired partition count in partition 0. The leaders of the affected partitions then split them. */
   | { readonly kind: 'partitionsWanted'; readonly count: number }
   | { readonly kind: 'splitBegin'; readonly modulus: number }
-  /** The leader has its copy. The partition splits at the end of the first entry that leaves no key locked. */
+  /**
+   * The leader has finished copying the departing keys. The partition splits at the end of the first entry that leaves
+   * no key locked.
+   */
   | { readonly kind: 'splitClose'; readonly modulus: number };
 
 export const splits: Changes<SplitCommand> = {
@@ -40,7 +46,10 @@ export const splits: Changes<SplitCommand> = {
   },
 };
 
-/** Transactions whose keys lay in one partition are about to need two. Who can split can do that. */
+/**
+ * After a split, a transaction within one partition can become a cross-partition one. Every release that can split
+ * supports those too.
+ */
 function noteSplit(header: StateHeader): void {
   for (const feature of [spanningFeature, abroadFeature, splitFeature]) noteFeature(feature, header);
 }

@@ -14,10 +14,10 @@ export interface TxnCommand {
   readonly otherwise: readonly TxnOperation[];
 }
 
-/** What a transaction read, and wrote nothing, is kept for a retry up to here. */
+/** The largest result of a read-only transaction that is stored for a retry. A retry of a larger one reads again. */
 const keptBytesMax = 64 * 1_024;
 
-/** It changes nothing, whichever branch is taken. */
+/** True if neither branch of the transaction writes. */
 export function isRead({ then, otherwise }: Pick<TxnCommand, 'then' | 'otherwise'>): boolean {
   return [...then, ...otherwise].every(({ kind }) => kind === 'get');
 }

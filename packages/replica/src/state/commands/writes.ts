@@ -6,7 +6,9 @@ import { bytes, optional, text } from '../record.ts';
 import type { CommandResult } from '../result.ts';
 import type { WriteResult } from '../values/values.ts';
 
-/** Consistent writes of one key. `lease`: the key goes when that ends; null: it hangs on none. */
+/**
+ * Consistent writes of one key. If `lease` is not null, the key is attached to that lease and is deleted when it ends.
+ */
 export type WriteCommand =
   | {
       readonly kind: 'set';
@@ -16,7 +18,7 @@ export type WriteCommand =
       readonly lease: string | null;
     }
   | { readonly kind: 'delete'; readonly id: CommandId; readonly key: string }
-  /** null: no such key. */
+  /** Compare-and-swap. A null `oldValue` requires that the key does not exist, and a null `newValue` deletes it. */
   | {
       readonly kind: 'swap';
       readonly id: CommandId;
@@ -26,7 +28,7 @@ export type WriteCommand =
       readonly lease: string | null;
     }
   | { readonly kind: 'update'; readonly id: CommandId; readonly key: string; readonly request: UpdateRequest }
-  /** Decides that `id` will not be applied any more, unless it already was. */
+  /** Ensures that the write `id` is never applied, unless it already was. */
   | { readonly kind: 'fence'; readonly id: CommandId };
 
 export const writes: Writes<WriteCommand> = {
@@ -78,7 +80,7 @@ export const writes: Writes<WriteCommand> = {
         const value = valueAt(machine, key);
         return { kind: 'declined', stamp: value === null ? null : end.stamp, value };
       }
-      // A set or a document may be large: who wants it reads it.
+      // A set or a document may be large, so the result omits it. A client that needs the value reads it.
       const isLarge = request.type === 'set' || request.type === 'document';
       return { kind: 'updated', stamp: end.stamp, value: isLarge ? null : valueAt(machine, key) };
     },

@@ -8,10 +8,13 @@ import type { HistoryFacts } from './facts.ts';
 
 /** Reading one change decodes its whole chunk, so chunks are small. With its head, a full one just fits four pages of the storage. */
 const chunkBytes = 16 * 1_024 - 128;
-/** What a record counts for besides its value and user key: its name and the storage's bookkeeping. */
+/**
+ * The size that is counted for a record in addition to its value and user key: its storage key and the storage's own
+ * overhead.
+ */
 const recordOverheadBytes = 64;
 
-/** A chunk's name is its first revision and a number that tells apart the chunks that begin within one revision. */
+/** A chunk's name is its first revision and a number that distinguishes the chunks that begin within one revision. */
 export interface StoredChunk {
   readonly name: string;
   /** Valid until the next call to the storage. */
@@ -99,7 +102,7 @@ export class ChangeLog {
     return null;
   }
 
-  /** When the latest change at or before `revision` was made; 0 if none is stored. */
+  /** The wall-clock time of the latest change at or before `revision`, or 0 if none is stored. */
   timeOf(revision: number): number {
     const chunk = this.chunkBefore(nameFrom(revision + 1));
     return chunk === null ? 0 : decodeChunkHead(chunk.bytes).wallMs;

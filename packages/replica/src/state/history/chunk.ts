@@ -8,7 +8,7 @@ import { noteLayout, type Note } from './note.ts';
 /** A value that a register had. */
 export interface Version extends KeyRevisions {
   readonly stamp: Stamp;
-  /** null: purged. */
+  /** Null if the value was purged. */
   readonly value: Uint8Array | null;
   /** The value was attached to a lease, in any region. */
   readonly isLeased: boolean;
@@ -25,14 +25,17 @@ export interface Version extends KeyRevisions {
 export interface LoggedChange {
   readonly key: string;
   readonly revision: number;
-  /** Where the write was made; null: a state exchange brought the change. */
+  /** The region that made the write, or null if the change arrived by anti-entropy. */
   readonly region: RegionId | null;
-  /** The writer of an exchanged value. The partition may learn its region only when the exchange ends. */
+  /**
+   * The writer of a value that arrived by anti-entropy. The partition may learn the writer's region only when that run
+   * ends.
+   */
   readonly writer: ReplicaId | null;
   readonly note: Note | null;
-  /** The version of the deletion; null: the change wrote a value. */
+  /** The timestamp of the deletion, or null if the change wrote a value. */
   readonly deletedAs: Stamp | null;
-  /** null: the change created the key. */
+  /** The value that the change replaced, or null if the change created the key. */
   readonly previous: Version | null;
 }
 
@@ -50,7 +53,7 @@ export interface Chunk extends ChunkHead {
   readonly changes: readonly LoggedChange[];
 }
 
-/** Every so many writes of a key get an index record, which bounds the walk from there to any older revision. */
+/** Every nth write of a key gets an index record, which bounds the walk from there to any older revision. */
 export const indexEvery = 128;
 
 /** Deletions are indexed as well, because the key's record, where its chain of changes begins, may be gone later. */
@@ -78,7 +81,7 @@ const flags = {
   hasHolding: 64,
 } as const;
 
-/** An upper bound of what a change takes besides its key, value, note, lease and flags. */
+/** An upper bound on the encoded size of a change, not counting its key, value, note, lease and flags. */
 export const changeOverheadBytes = 64;
 
 /** Each change is encoded relative to the one before, because every byte of the history is written to disk several times. */
@@ -152,7 +155,10 @@ function sharedLength(a: string, b: string): number {
   return length;
 }
 
-/** The difference of the times, with its sign and whether the replica differs in the two lowest bits. */
+/**
+ * Encodes a timestamp relative to `last`. The two lowest bits of the time difference hold its sign and whether the
+ * replica differs.
+ */
 function writeStampAfter(w: ByteWriter, stamp: Stamp, last: Stamp): void {
   const isOther = stamp.replica !== last.replica;
   w.varint(4 * Math.abs(stamp.wallMs - last.wallMs) + (stamp.wallMs < last.wallMs ? 2 : 0) + (isOther ? 1 : 0));

@@ -30,7 +30,10 @@ export interface HistoryFacts {
   /** A scrub is one pass over the log; see `scrub.ts`. One is due while `scrubsDone` is below `scrubsWanted`. */
   scrubsDone: number;
   scrubsWanted: number;
-  /** The name of the last chunk that the running scrub has seen ('': none is running), and the last revision that it must see. */
+  /**
+   * The name of the last chunk that the running scrub has processed ('' if none is running), and the last revision that
+   * it must process.
+   */
   scrubbedTo: string;
   scrubUntil: number;
 }
@@ -43,7 +46,10 @@ const revisionsPerMsMax = 128;
 /** Storage keys hold revisions of 48 bits, so a wrong clock must not use them up. */
 const clockRevisionMax = 2 ** 47;
 
-/** A revision that no earlier life of a region has reached at this time, including one that was restored from the same backup. */
+/**
+ * A revision that no earlier incarnation of the region can have reached by this time, even one that was restored from
+ * the same backup.
+ */
 export function revisionByClock(wallMs: number): number {
   return Math.min((wallMs - clockBaseMs) * revisionsPerMsMax, clockRevisionMax);
 }

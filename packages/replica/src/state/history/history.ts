@@ -48,14 +48,16 @@ export class History {
     this.removals = new Removals(parts);
   }
 
-  /** A Raft entry begins. */
+  /** Call before a Raft entry is applied. */
   begin(wallMs: number, clusterMs: number): void {
     this.log.time = { wallMs, clusterMs };
     this.#bytesBefore = this.facts.bytes;
     if (this.appended.length > 0) this.appended = [];
   }
 
-  /** The entry ends. Trimming here keeps the history within its limit however fast writes arrive. */
+  /**
+   * Call after a Raft entry is applied. Trimming here keeps the history within its limit however fast writes arrive.
+   */
   end(): void {
     const { facts, log } = this;
     this.endRevision();
@@ -75,7 +77,7 @@ export class History {
     return value !== null && (this.feedPurges.hides(key, stamp) || this.purges.hides(key, stamp));
   }
 
-  /** The register that a key's record shows, or null. */
+  /** The register version that is visible in a key's record, or null if there is none. */
   versionOf(key: string, record: KeyRecord | null): Version | null {
     const part = record === null ? null : visiblePart(record.value);
     if (record === null || part?.type !== 'register') return null;
@@ -111,7 +113,7 @@ export class History {
       deletion.deletedAs = valueStamp(value);
       return { modRevision: deletion.revision, createRevision: 0, changeCount: 0 };
     }
-    // A merge can rewrite what the register hides, without changing what readers see.
+    // A merge can rewrite hidden parts of the value without changing the register that readers see.
     if (before?.value != null && equalStamps(before.stamp, valueStamp(value)) && equalBytes(before.value, bytes))
       return current?.revisions;
     return this.#write(key, before, { region, value });
@@ -129,7 +131,8 @@ export class History {
     const { revision, previous } = change;
     return {
       modRevision: revision,
-      // A key that was deleted earlier in this revision is new. Its count goes on, because the index relies on it.
+      // A key that was deleted earlier in this revision is new. Its change count continues, because the index relies on
+      // it.
       createRevision: before?.createRevision ?? revision,
       changeCount: (previous?.changeCount ?? 0) + 1,
     };
@@ -144,12 +147,17 @@ export class History {
     this.#forget(key, deletion.revision);
   }
 
-  /** A record that shows no register is dropped, and with it the revision of its deletion. */
+  /**
+   * Call when a record without a visible register is dropped, because the revision of its deletion is dropped with it.
+   */
   collected(key: string, { revisions }: KeyRecord): void {
     this.#forget(key, revisions?.modRevision ?? 0);
   }
 
-  /** Release 0.3 keeps one revision for all keys. That also does where no front end can run: without history, and after a split. */
+  /**
+   * Remembers the revision of a dropped deletion. Release 0.3 keeps one revision for all keys, which also suffices
+   * where no front end can run: without history, and after a split.
+   */
   #forget(key: string, revision: number): void {
     const { clusterVersion, split } = this.#header;
     if (isFinalized(clusterVersion) && this.facts.isEnabled && split.modulus <= 1) this.removals.add(key, revision);

@@ -9,11 +9,14 @@ import type { HistoryFacts } from './facts.ts';
 import { hasHistory } from './history.ts';
 import { HistoryReader } from './reader.ts';
 
-/** One step reads so many records or bytes. */
+/** The maximum number of records and bytes that one step reads. */
 const stepRecords = 128;
 const stepBytes = 64 * 1_024;
 
-/** Keys in ascending order, and nothing between two pieces of work. The state machine may continue after any item. */
+/**
+ * Yields keys in ascending order, and undefined as a pause between two steps. The state machine may continue after any
+ * item.
+ */
 export type States = Generator<KeyState | void, void, undefined>;
 
 export function stateOf(key: string, version: Version, value: Uint8Array | null = version.value): KeyState {
@@ -44,8 +47,8 @@ export function unreadable(facts: HistoryFacts, revision: number): 'compacted' |
 }
 
 /**
- * The registers of an interval as of a readable revision (null: the latest one). A value that was purged is null. The pauses differ
- * between replicas, and the states do not.
+ * The registers of an interval as of a readable revision (null: the latest one). A purged value is null. All replicas
+ * yield the same states, but may pause at different points.
  */
 export function statesIn(machine: Machine, interval: KeyInterval, revision: number | null): States {
   return scanInterval(machine, interval, { revision: revision ?? machine.header.history.revision });
@@ -53,9 +56,12 @@ export function statesIn(machine: Machine, interval: KeyInterval, revision: numb
 
 export interface IntervalScan {
   readonly revision: number;
-  /** Gets the revision of each tombstone. Without it, the scan can skip tombstones. */
+  /** Receives the revision of each tombstone. Without this callback, the scan can skip tombstones. */
   readonly onDeletion?: ((revision: number) => void) | undefined;
-  /** Is called for each key that the scan visits. With it, no tombstones are skipped, so all replicas see the same calls and pauses. */
+  /**
+   * Called for each key that the scan visits. With this callback, no tombstones are skipped, so all replicas see the
+   * same calls and pauses.
+   */
   readonly onKey?: (isUnchanged: boolean) => void;
   /** The states have no values, which saves copying them. */
   readonly isWithoutValues?: boolean;
@@ -123,7 +129,7 @@ export function storageRangeOf(keys: Machine['keys'], { key, end }: Required<Key
   return { from: keys.user(key), to: end === '' ? keys.userTo : keys.user(end) };
 }
 
-/** A view would keep its whole chunk in memory. */
+/** Copies the value, because a view would keep its whole chunk in memory. */
 function copyOf({ value }: Version): Uint8Array | null {
   return value?.slice() ?? null;
 }

@@ -68,7 +68,10 @@ export class Purges {
     return all.filter(({ key }) => compareText(key, after) > 0).sort((a, b) => compareText(a.key, b.key));
   }
 
-  /** A scrub has ended. */
+  /**
+   * Call when a scrub has ended. Drops the scrubbed purges beyond the latest `keptMax`, and those of keys that a split
+   * has moved.
+   */
   dropOldest(): void {
     const { header, owns } = this.#parts;
     const finished: PurgedKey[] = [];

@@ -13,7 +13,7 @@ export interface TimedChange extends LoggedChange {
   readonly wallMs: number;
 }
 
-/** A change and the version that it wrote; null: it deleted the key. */
+/** A change and the version that it wrote, which is null if it deleted the key. */
 export interface HistoryEvent {
   readonly change: TimedChange;
   readonly version: Version | null;

@@ -7,7 +7,7 @@ import { decodeChunk, type LoggedChange, type Version } from './chunk.ts';
 import { HistoryReader, TrimmedMeanwhile, type Steps } from './reader.ts';
 import { stateBytes } from './selection.ts';
 
-/** A change and the version that it wrote; null: it deleted the key. */
+/** A change and the version that it wrote, which is null if it deleted the key. */
 export interface RevisionEvent {
   readonly change: LoggedChange;
   readonly version: Version | null;
@@ -17,11 +17,11 @@ export interface ReplayRequest {
   /** The page begins after this revision, which must not be older than the oldest one kept. */
   readonly after: number;
   readonly isWatched: (key: string) => boolean;
-  /** What other replays with the same `isWatched` have found. This one adds to it. */
+  /** The revision ranges in which other replays with the same `isWatched` found no change. This replay adds to them. */
   readonly quiet: QuietSpans;
-  /** False: the events have no `previous`, which then does not count toward their size. */
+  /** If false, the events have no `previous`, which then does not count toward their size. */
   readonly withPrevious: boolean;
-  /** The page ends with the revision that reaches one of these. */
+  /** The page ends with the revision that reaches one of these limits. */
   readonly room: { readonly events: number; readonly bytes: number };
 }
 
@@ -31,7 +31,7 @@ export interface ReplayPage {
   readonly revision: number;
 }
 
-/** A page reads at most so many changes of the log, so that a watch of few keys also advances. */
+/** A page scans at most this many changes of the log, so that a watch of few keys also advances. */
 const scannedMax = 50_000;
 /** Following a key's chain back decodes a chunk per write, so reading this many changes ahead for the key is usually cheaper. */
 const lookAheadPerKey = 512;
@@ -97,7 +97,7 @@ function before(all: readonly RevisionEvent[], revision: number): ReplayPage | n
 
 interface PendingEvent {
   readonly change: LoggedChange;
-  /** undefined: not found yet. */
+  /** Undefined until the version has been found. */
   version: Version | null | undefined;
 }
 
@@ -141,7 +141,10 @@ class PendingPage {
     }
   }
 
-  /** Takes the versions of keys that have not changed since, until they fill the page. Returns the number of other keys met. */
+  /**
+   * Resolves the events whose keys have not changed since, until their values fill the page. Returns the number of
+   * changed keys that it met.
+   */
   *readCurrent(reader: HistoryReader): Steps<number> {
     let [bytes, count, changed] = [0, 0, 0];
     for (const [key, event] of this.#open) {
@@ -157,7 +160,10 @@ class PendingPage {
     return changed;
   }
 
-  /** Reads on in the log while that is likely to find the next changes of `keyCount` keys sooner than their chains would. */
+  /**
+   * Reads ahead in the log while that is likely to find the next changes of `keyCount` keys sooner than following their
+   * chains would.
+   */
   *lookAhead(keyCount: number): Steps<void> {
     let [left, bytes] = [keyCount, 0];
     for (let scanned = 1; scanned <= left * lookAheadPerKey && bytes < 4 * this.#request.room.bytes; scanned++) {
@@ -177,12 +183,15 @@ class PendingPage {
   }
 }
 
-/** A view would keep its whole chunk in memory. */
+/** Copies the value, because a view would keep its whole chunk in memory. */
 function detached(version: Version | null): Version | null {
   return version?.value == null ? version : { ...version, value: version.value.slice() };
 }
 
-/** The state machine may continue between any two changes. Every Raft entry stores whole revisions. Changes in `quiet` may be left out. */
+/**
+ * Yields the changes after `revision`, and may skip those in `quiet`. The state machine may continue between any two
+ * changes, because every Raft entry stores complete revisions.
+ */
 export function* changesAfter(
   { values }: Machine,
   revision: number,

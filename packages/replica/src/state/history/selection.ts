@@ -1,14 +1,20 @@
 import { compareBytes, compareText, emptyBytes } from '@skerry/base';
 import type { IntervalResult, KeyState, Selection } from '@skerry/api';
 
-/** What an entry counts for besides its key and value, so that a limit in bytes also bounds the number of entries. */
+/**
+ * The size that is counted for an entry in addition to its key and value, so that a limit in bytes also bounds the
+ * number of entries.
+ */
 const entryOverheadBytes = 48;
-/** A sorted selection drops its surplus once that is this much, or as much as it keeps. */
+/**
+ * A sorted selection drops the entries beyond its limit once they reach this size, or the size of the entries that it
+ * keeps.
+ */
 const surplusMin = { entries: 64, bytes: 1_024 * 1_024 };
 
 /** Filters, sorts and limits the keys of an interval. With a limit, it holds about twice that many entries at most. */
 export class Selector {
-  /** The size of the entries that it holds. */
+  /** The total size of the retained entries. */
   bytes = 0;
   readonly #selection: Selection;
   readonly #limit: number;
@@ -24,17 +30,20 @@ export class Selector {
     this.#isInKeyOrder = (selection.sortBy ?? 'key') === 'key' && selection.descending !== true;
   }
 
-  /** The number of entries that it holds. */
+  /** The number of retained entries. */
   get size(): number {
     return this.#entries.length;
   }
 
-  /** More keys have matched than the limit admits. If the keys came in the order of the selection, no further one is returned. */
+  /**
+   * True if more keys have matched than the limit allows. If the keys arrive in the order of the selection, further
+   * keys cannot enter the result.
+   */
   get isFull(): boolean {
     return this.#matches > this.#limit;
   }
 
-  /** Takes the keys in ascending order, unless the selection is in descending order of keys. */
+  /** The keys must arrive in ascending order, unless the selection is in descending order of keys. */
   add(state: KeyState): void {
     const { countOnly, keysOnly, sortBy } = this.#selection;
     this.#count++;

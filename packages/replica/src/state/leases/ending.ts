@@ -3,12 +3,12 @@ import { stampAfter, valueStamp } from '@skerry/crdt';
 import { deleteKey, type Machine } from '../machine.ts';
 import type { Lease } from './leases.ts';
 
-/** Leases and keys that end in one step: a few milliseconds of work. */
+/** The maximum number of leases or keys that one step ends, which is a few milliseconds of work. */
 export const endsPerStepMax = 128;
 
 /**
- * Ends a lease and its keys. A keyless lease ends at most one step's keys, and stays behind as an expired lease while it has more, so
- * that the leader continues. `keys`: all its keys, if the caller has looked them up.
+ * Ends a lease and its keys. For a keyless lease it handles at most one step's keys. If more remain, the lease stays as
+ * an expired lease, so that the leader continues. Pass all of the lease's keys as `keys` if they are already known.
  */
 export function endLease(machine: Machine, name: string, keys?: readonly string[]): void {
   const { leases, header } = machine;

@@ -4,7 +4,7 @@ import { lowerBound } from '../../store/ordered-map.ts';
 /** Reads at most `limit` of a lease's keys from storage, in order, beginning at `from`. */
 export type ScanKeys = (from: string, limit: number) => string[];
 
-/** More than the steps of ending a lease look at. */
+/** The maximum number of cached keys, which is more than a step of ending a lease reads. */
 const keptMax = 1_024;
 
 /**
@@ -16,7 +16,7 @@ export class FirstKeys {
   readonly #keys: string[];
   #next: string;
 
-  /** `keys` are the lease's first keys, and at least one. */
+  /** `keys` are the lease's first keys, and must not be empty. */
   constructor(keys: readonly string[]) {
     this.#keys = [...keys];
     this.#next = `${keys.at(-1)}\0`;

@@ -61,7 +61,7 @@ export function afterUnlock(current: Holding | null, session: string): Holding |
 }
 
 /**
- * Writes a register with exactly this holding. The caller has checked the key's type and the value's size.
+ * Writes a register with exactly this lease and lock index. The caller has checked the key's type and the value's size.
  */
 export function putRegister(
   { leases, values, header }: Pick<Machine, 'leases' | 'values' | 'header'>,

@@ -2,27 +2,32 @@ import { clientId, type ClientId } from '@skerry/base';
 import { hex } from '../../store/keys.ts';
 
 /**
- * A lease holds keys of all partitions that came of one root, so each of them has it. The root decides of grants and revocations and numbers
- * them; whichever node hears of one tells the others. They take each number once, and none that is older than the lease they have.
+ * A numbered grant or revocation of a lease. After a split, a lease can have keys in all descendants of its initial
+ * partition, so each of them stores the lease. The initial partition decides and numbers grants and revocations, and
+ * the node that receives the result forwards it to the other descendants. They apply each number once, and ignore
+ * numbers below that of the lease they have.
  */
 export interface LeaseOrder {
   readonly lease: string;
-  /** 0: it is revoked. */
+  /** The granted TTL, or 0 for a revocation. */
   readonly ttlMs: number;
   readonly order: number;
-  /** Cluster time. */
+  /** The cluster time of the grant or revocation. */
   readonly atMs: number;
 }
 
 const mark = 'f'.repeat(20);
 const minuteMs = 60_000;
 
-/** The name under which the others are told: one for all clients, and born lately, however old these are. */
+/**
+ * The command ID under which an order is forwarded. Its client ID is synthetic and carries the order's time, so its
+ * session is recent however old the real client is.
+ */
 export function orderId({ order, atMs }: LeaseOrder): { client: ClientId; sequence: number; answeredBelow: number } {
   return { client: clientId(`${hex(atMs - (atMs % minuteMs), 12)}${mark}`), sequence: order, answeredBelow: 0 };
 }
 
-/** 0: it is a client's own. */
+/** The order number in an ID from {@link orderId}, or 0 for the ID of a real client. */
 export function orderIn({ client, sequence }: { readonly client: ClientId; readonly sequence: number }): number {
   return client.endsWith(mark) ? sequence : 0;
 }

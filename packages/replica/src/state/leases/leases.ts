@@ -6,27 +6,30 @@ import { count, decoded, encoded, oneOf, optional, record, text, type Fields } f
 import { FirstKeys } from './first-keys.ts';
 import { LockDelays } from './lock-delays.ts';
 
-/** Begins the name of a leader's note (`writes/lease-ends.ts`); no client may name a lease so. */
+/**
+ * The prefix of the internal leases that a leader uses as notes (`writes/lease-ends.ts`). Clients may not use it in
+ * lease names.
+ */
 export const noteMark = '~';
 
-/** Begins the keys that Skerry itself stores. */
+/** The prefix of Skerry's own keys. */
 const systemPrefix = '\u0000skerry/';
 
 /** A lease with fewer keys ends in one step, so its keys are not cached. */
 const cachedKeysMin = 64;
 
 export interface Lease {
-  /** 0: the lease is over, and only its keys remain to be ended. */
+  /** 0 if the lease has expired and only its keys remain to be deleted or released. */
   readonly ttlMs: number;
-  /** In cluster time. */
+  /** The expiry in cluster time. */
   readonly expiresMs: number;
-  /** Of its grant, see `lease-order.ts`; 0: it had none. */
+  /** The order number of the grant (see `lease-order.ts`), or 0 if it had none. */
   readonly order: number;
   /** Null if the lease was granted with a key. */
   readonly keyless: Keyless | null;
 }
 
-/** What is stored for a lease that was granted without a key. It needs the feature `revisions`. */
+/** The extra fields of a lease that was granted without a key. They need the feature `revisions`. */
 export interface Keyless {
   /** The name of the token that granted the lease, if there was one. */
   readonly owner: string | null;
@@ -54,15 +57,18 @@ export function decodeLease(stored: Uint8Array): Lease {
   };
 }
 
-/** Leases of one partition: times in cluster time, which stands still while there is no leader, so none ends early. */
+/**
+ * The leases of one partition. They expire by cluster time, which does not advance while there is no leader, so no
+ * lease expires early.
+ */
 export class Leases {
   readonly lockDelays: LockDelays;
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #owns: (key: string) => boolean;
-  /** Of the large leases that are being ended. The cache changes no result. */
+  /** The first keys of the large leases that are being ended. This cache affects no result. */
   readonly #firstKeys: Map<string, FirstKeys> = new Map();
-  /** No lease ends before this cluster time; found again after it has passed. */
+  /** No lease expires before this cluster time. It is recomputed once that time has passed. */
   #nextExpiryMs: number | null = null;
   #sessionIndex: number;
 
@@ -91,7 +97,7 @@ export class Leases {
     return stored === undefined ? null : decodeLease(stored);
   }
 
-  /** Like {@link find}, but null for a lease that is over. */
+  /** Like {@link find}, but returns null for a lease whose `ttlMs` is 0. */
   findLive(lease: string): Lease | null {
     const found = this.find(lease);
     return found?.ttlMs === 0 ? null : found;
@@ -106,7 +112,7 @@ export class Leases {
     return this.find(lease)?.keyless?.session?.behavior === 'release';
   }
 
-  /** Makes the lease or lengthens it to `ttlMs` from now. */
+  /** Creates or renews the lease, so that it expires `ttlMs` after `clusterMs`. */
   extend(lease: string, terms: Pick<Lease, 'ttlMs' | 'order'> & Partial<Lease>, clusterMs: number): void {
     const old = this.find(lease);
     const { ttlMs, order, keyless = old?.keyless ?? null } = terms;
@@ -134,7 +140,7 @@ export class Leases {
     return this.#owns(key) && this.#store.get(this.#keys.leaseKey(lease, key)) !== undefined;
   }
 
-  /** At most `limit` of them, and only those under `prefix`. */
+  /** At most `limit` of the lease's keys under `prefix`. */
   keysOf(lease: string, limit: number = Number.POSITIVE_INFINITY, prefix = ''): string[] {
     if (prefix !== '') return this.#keysBetween(lease, { from: prefix, to: prefixEnd(prefix) }, limit);
     const scan = (from: string, most: number): string[] => this.#keysBetween(lease, { from, to: null }, most);
@@ -145,7 +151,7 @@ export class Leases {
     return keys;
   }
 
-  /** At most `limit` of its keys under `prefix`, beginning at `from`, without the system's own. */
+  /** At most `limit` of the lease's keys under `prefix`, beginning at `from`, without system keys. */
   userKeysOf(lease: string, { prefix, from }: { prefix: string; from: string }, limit: number): string[] {
     const to = prefixEnd(prefix);
     if (limit <= 0 || (to !== null && compareText(from, to) >= 0)) return [];
@@ -154,7 +160,7 @@ export class Leases {
     return keys.filter((key) => !key.startsWith(systemPrefix)).slice(0, limit);
   }
 
-  /** One of its keys that is under none of `prefixes`, or null. Keys under the prefixes are skipped, not read. */
+  /** A key of the lease that is under none of `prefixes`, or null. Keys under the prefixes are skipped, not read. */
   keyOutside(lease: string, prefixes: readonly string[]): string | null {
     for (let from: string | null = ''; from !== null;) {
       const [key]: string[] = this.#keysBetween(lease, { from, to: null }, 1);
@@ -187,7 +193,10 @@ export class Leases {
     return Array.from(this.#store.scan(range), ({ key }) => key.slice(start));
   }
 
-  /** Those whose names begin with `mark`, which sorts behind all that names are made of otherwise. */
+  /**
+   * The lease names that sort at or after `mark`. `noteMark` sorts after all other characters of names, so it selects
+   * exactly the notes.
+   */
   namesFrom(mark: string): string[] {
     const { from, to } = this.#keys.range('e');
     return Array.from(this.#store.scan({ from: this.#keys.lease(mark), to }), ({ key }) => key.slice(from.length));
@@ -199,7 +208,7 @@ export class Leases {
     return ttls.reduce((longest, ttlMs) => (ttlMs > limitMs ? longest : Math.max(longest, ttlMs)), 0);
   }
 
-  /** The time of all leases is over, and no renewal gives them more. */
+  /** Expires all leases except the leader's notes. A renewal cannot extend them afterwards. */
   endAll(clusterMs: number): void {
     const notes = new Set(this.namesFrom(noteMark));
     for (const lease of this.namesFrom(''))
@@ -215,7 +224,10 @@ export class Leases {
     this.#store.deferDelete(this.#keys.lease(lease));
   }
 
-  /** Leases over at `clusterMs`, at most `limit`, the first of them first. None was over before `sinceMs`. */
+  /**
+   * At most `limit` leases that have expired by `clusterMs`, in order of expiry. The caller knows that none expired
+   * before `sinceMs`.
+   */
   due(clusterMs: number, limit: number, sinceMs = 0): string[] {
     const { from } = this.#keys.range('y');
     const found: string[] = [];
@@ -229,7 +241,10 @@ export class Leases {
     return found;
   }
 
-  /** Cheap enough for every tick: reads storage only when a lease may have ended. */
+  /**
+   * True if a lease has expired. This is cheap enough for every tick, because it reads storage only when a lease may
+   * have expired.
+   */
   isAnyDue(clusterMs: number): boolean {
     if (this.#nextExpiryMs !== null && clusterMs < this.#nextExpiryMs) return false;
     const { from, to } = this.#keys.range('y');

@@ -34,7 +34,7 @@ export class LockDelays {
     return this.#over(clusterMs, 1).length > 0;
   }
 
-  /** Deletes at most `limit` delays that are over. */
+  /** Deletes at most `limit` expired delays. */
   collect(clusterMs: number, limit: number): void {
     for (const name of this.#over(clusterMs, limit)) {
       this.#store.deferDelete(name);

@@ -32,7 +32,7 @@ export function attachmentDots({ note, purge }: EntryFields): Dot[] {
   return Array.from(writer.finish(), (byte) => dotOfByte[byte] as Dot);
 }
 
-/** The fields that the settled dots of an entry spell. */
+/** Decodes the note or purge that is encoded in an entry's settled dots. */
 export function attachmentIn(settled: readonly Dot[]): EntryFields {
   if (settled.length === 0) return noFields;
   const bytes = settled.filter(({ replica }) => replica === attachmentWriter).map(({ sequence }) => sequence - 1);

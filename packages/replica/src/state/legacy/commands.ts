@@ -47,7 +47,7 @@ export type LegacyCommand =
   | ({ readonly kind: 'replaceValues' } & ReplacedValues)
   | ({ readonly kind: 'newLog' } & NewLog);
 
-/** No log has the name 0. */
+/** Encodes null as 0, which is not the ID of any log. */
 const logOrNone: Field<ReplicaId | null> = {
   write: (w, value) => w.u48(value ?? 0),
   read: (r) => replicaId(r.u48()) || null,

@@ -2,20 +2,23 @@ import { hashText, replicaId, type ReplicaId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 
 /*
- * Until the cluster is finalized, a value shows as in 0.3 that it was written with a lease: the replica in its timestamp, which only
- * breaks ties, is a hash of the region log's ID instead of the leader's ID.
+ * Until the cluster is finalized, a leased value is marked as in 0.3: the `replica` field of its timestamp, which only
+ * breaks ties, holds a hash of the region log's ID instead of the leader's ID.
  */
 
-/** The keys of a command that get the mark: all that it sets, or one leased key of a transaction that also sets others. Null: none. */
+/**
+ * The keys of a command that get the mark. A null `key` means all keys that it sets. Otherwise `key` is one leased key
+ * of a transaction that also sets unleased ones. Null means that no key is marked.
+ */
 export type Leased = { readonly key: string | null } | null;
 
-/** The replica in the timestamps of a batch whose commands have the same `Leased`. */
+/** The mark: the `replica` field for the timestamps of a batch whose commands have the same `Leased`. */
 export function leaseMark(origin: ReplicaId, { key }: NonNullable<Leased>): ReplicaId {
   const seed = key === null ? `${origin}` : `${origin}/${key}`;
   return replicaId((hashText(`lease ${seed}`) & 0xffff) * 0x1_0000_0000 + hashText(`on ${seed}`));
 }
 
-/** The log whose mark the value has; null: it has none. */
+/** The region log whose lease mark the value has, or null if it has none. */
 export function markedBy(key: string, { parts }: Value): ReplicaId | null {
   const [part] = parts;
   if (part?.type !== 'register' || part.value === null || parts.length > 1) return null;

@@ -8,9 +8,9 @@ export function isSameLeased(a: Leased, b: Leased): boolean {
   return a === b || (a !== null && b !== null && a.key === b.key);
 }
 
-/** Of an encoded command, without decoding it where that can be avoided. */
+/** The keys of an encoded command that get a lease mark. Only transactions need to be decoded for this. */
 export function leasedIn(command: Uint8Array, kind: Command['kind'] | undefined): Leased {
-  // These end with the name of their lease, or with a zero if there is none.
+  // These commands end with the name of their lease, or with a zero byte if they have none.
   if (kind === 'set' || kind === 'swap') return command.at(-1) === 0 ? null : all;
   // A program marks each key when it is applied (`putRegister`), because the lease that a put keeps depends on the state.
   if (kind !== 'txn') return null;

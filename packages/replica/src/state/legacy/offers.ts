@@ -9,8 +9,9 @@ import { takesUnseen } from '../values/taken-away.ts';
 /* Writes that an evicted region offered before it was re-seeded. `commands.ts` explains why this directory exists. */
 
 /**
- * Applies an offered write like a promotion, but without a receipt. The stamp is not clamped again, because a third region may hold
- * the write under that stamp (I9). `isOld`: the write's log had ended before this eviction.
+ * Applies an offered write like a promotion, but without a receipt. The timestamp is not clamped again, because a third
+ * region may hold the write under that timestamp (I9). `isOld` is true if the write's log had ended before this
+ * eviction.
  */
 export function applyOffer({ header, values }: Machine, { key, op: offered }: Effect, isOld: boolean): void {
   const op = values.notTaken(offered, { key, current: values.read(key) });
@@ -32,8 +33,9 @@ export function discardIfDeleted({ header, values }: Machine, key: string, op: O
 }
 
 /**
- * The stamp under which an offer takes effect: that which it was written with, as what others wrote over it has a later one,
- * and may come by another way. `deletedUpTo`: a delete of the register up to this one is forgotten here. null: it takes no effect.
+ * The timestamp under which an offered write takes effect, or null if it has no effect. The write keeps its original
+ * timestamp, because writes that replaced it have later ones and may arrive by another route. Deletes of the register
+ * up to `deletedUpTo` may have been collected here.
  */
 function offeredStamp(
   op: Operation,
@@ -45,12 +47,16 @@ function offeredStamp(
 ): Stamp | null {
   if (isDeleted(op, current, deletedUpTo)) return null;
   if (current !== null || op.body.type !== 'delete') return op.stamp;
-  // What it takes away has not been here yet, and may come to others, who have to hear of it.
+  // The delete removes writes that this region has not seen. Other regions may still receive those, so they need the
+  // delete too.
   if (takesUnseen(op.body, known.context)) return op.stamp;
   return compareStamps(op.stamp, concernsRegister(op) ? deletedUpTo : known.collected) > 0 ? op.stamp : null;
 }
 
-/** It sets a register that a later delete took away which is forgotten here, be there a tombstone of an earlier one again. */
+/**
+ * True if `op` sets a register that a later, already collected delete removed. This holds even if the key has the
+ * tombstone of an earlier delete again.
+ */
 function isDeleted(op: Operation, current: KeyRecord | null, deletedUpTo: Stamp): boolean {
   const register = current?.value.parts.find(({ type }) => type === 'register');
   const isLiving = register?.type === 'register' && register.value !== null;

@@ -7,16 +7,18 @@ import { count, oneOf, record, region, replica, stamp, type Field } from '../rec
 export interface LegacyTombstoneFacts {
   /** The number of stored legacy tombstones. */
   count: number;
-  /** The highest stamp among the legacy tombstones that were not stored because the limit was reached. */
+  /** The highest timestamp among the legacy tombstones that were not stored because the limit was reached. */
   floor: Stamp;
 }
 
 export const legacyTombstoneFactsLayout: Field<LegacyTombstoneFacts> = record({ count, floor: stamp });
 
 /**
- * - waits: the region's state is complete, and is about to be replaced.
- * - yields: the same, but regions wait for each other in a cycle, and this region takes offers and gives its state first.
- * - replaces: the state is partly this region's and partly the other region's.
+ * The stages of a re-seeding:
+ * - `waits`: the region's state is complete, and is about to be replaced.
+ * - `yields`: like `waits`, but regions wait for each other in a cycle, so this region first accepts offers and serves
+ *   its state.
+ * - `replaces`: the state is partly this region's and partly the other region's.
  */
 export const reseedingStages = ['waits', 'yields', 'replaces'] as const;
 type ReseedingStage = (typeof reseedingStages)[number];
@@ -26,9 +28,9 @@ export const stageLayout: Field<ReseedingStage> = oneOf('stage of re-seeding', r
 /** The progress of this region's re-seeding. */
 export interface Reseeding {
   readonly stage: ReseedingStage;
-  /** The region that takes the offered writes and gives its state. */
+  /** The source region, which accepts the offered writes and sends its state. */
   readonly from: RegionId;
-  /** This region's log that was ended, and its last entry. */
+  /** The ID of this region's ended log, and the number of its last entry. */
   readonly ended: ReplicaId;
   readonly until: number;
   /** When this region was evicted. */

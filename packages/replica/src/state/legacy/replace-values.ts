@@ -14,8 +14,8 @@ import type { Positions } from '../regions/region-record.ts';
 import { sameDigest } from '../values/same.ts';
 
 /**
- * Values of the region that this one is re-seeded from, in place of the own ones; null: it has no such key. It had applied
- * `positions`, and the dots of `context`.
+ * A page of values from the source region of a re-seeding, which replace the local ones. A null value means that the
+ * source has no such key. The source had applied `positions` and the dots in `context`.
  */
 export interface ReplacedValues {
   readonly positions: Positions;
@@ -88,7 +88,8 @@ function recordUnsent(
 
 /** True if `value` holds a write or a removal that the other region never had. */
 function holdsUnseen(key: string, value: Value, { value: incoming, context }: Given): boolean {
-  // A removal has no trace of its own, and counters fold their increments: it shows in what both come to.
+  // A removal has no dot of its own, and counters fold their increments into totals, so only a merge of both values
+  // reveals them.
   if (incoming !== null && !sameDigest(key, mergeValues(incoming, value).state, incoming)) return true;
   const parts = incoming === null ? value.parts : value.parts.filter(({ type }) => type !== 'counter');
   return valueDots({ parts }).some((dot) => !context.has(dot));

@@ -6,7 +6,10 @@ import { StagedStore } from '../../store/staged-store.ts';
 import { decodeBatch } from '../batch.ts';
 import { StateMachine, type StateOptions } from '../state-machine.ts';
 
-/** What a node of 0.1 applied in a region that evicted others and was evicted, and the records that it came to. */
+/**
+ * The Raft entries that a node of 0.1 applied in a region that both evicted others and was evicted, and the resulting
+ * records.
+ */
 const recorded = JSON.parse(readFileSync(new URL('testdata/re-seeding.json', import.meta.url), 'utf8')) as {
   region: RegionId;
   initial: StateOptions['initial'];
@@ -21,7 +24,7 @@ it('the log of a region that 0.1 re-seeded comes to the same records here', () =
   const kinds = new Set<string>();
   for (const [term, data] of entries) {
     if (data === '') {
-      // An entry without commands, as a new leader writes one.
+      // An entry without commands, such as a new leader writes.
       state.skip(state.applied + 1, term, null);
       continue;
     }

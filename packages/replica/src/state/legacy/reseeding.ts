@@ -9,18 +9,22 @@ import { applyOffer, discardIfDeleted } from './offers.ts';
 
 /* The steps of a re-seeding. `commands.ts` explains why this directory exists. */
 
-/** This region was evicted by `from`: it writes no more until it has that region's state. */
+/** The region `from` has evicted this region, which accepts no writes until it has that region's state. */
 export interface OwnEviction {
   readonly from: RegionId;
   readonly ended: ReplicaId;
-  /** It goes first among regions that wait for each other (see `ReseedingStage`). */
+  /**
+   * True if this region serves its state first, to break a cycle of regions that wait for each other (see
+   * `ReseedingStage`).
+   */
   readonly yields: boolean;
   readonly outSince: Stamp;
 }
 
 /**
- * A region that was evicted at `outSince` takes its state from here, or has taken it elsewhere: what is applied from now on
- * waits for it again. `ended`: the log that it was known by here, where nobody was told that it was out; null: it is out.
+ * A region that was evicted at `outSince` is copying its state from this region, or has copied it from another. Log
+ * entries and tombstones are retained for it again from here on. If this region never learned of the eviction, `ended`
+ * is the log by which it knew the evicted region. Otherwise it is null.
  */
 export interface SeedingRegion {
   readonly region: RegionId;
@@ -35,7 +39,7 @@ export interface ReseededRegion {
   readonly origin: ReplicaId;
 }
 
-/** The other region's state is all that there is now. */
+/** Completes a re-seeding: the source region's causal context and log positions replace the local ones. */
 export function finishReseeding(
   machine: Machine,
   { origins, context, takenAway, collected, legacyFloor, out }: AdoptedState,
@@ -51,14 +55,15 @@ export function finishReseeding(
     values.log.clear(origin);
     header.origins.delete(origin);
   }
-  // What had been seen here, and had not reached that region, is in no value any more: it comes again. A context that
-  // still held its dots would make removals of them, in all regions.
+  // Writes that this region had seen and the source had not are no longer in any value, and will arrive again. If the
+  // context kept their dots, all regions would treat those writes as removed.
   header.context = context.clone();
   header.takenAway = takenAway.clone();
-  // What the others told counted on this region having applied all that they had written.
+  // The recorded reports assumed that this region had applied all of their regions' writes, which may no longer hold.
   for (const known of [...header.regions.values()])
     header.regions.set(known.region, { ...known, report: withoutPositions(known.report) });
-  // What was kept here for these is gone with the state: they may have to take it from here.
+  // The data retained for the regions that the source has evicted was lost with the old state, so they may need
+  // re-seeding from here.
   for (const { region, outSince } of out) {
     const known = header.regions.get(region);
     if (known === undefined) continue;
@@ -76,8 +81,9 @@ export function finishReseeding(
 }
 
 /**
- * An evicted region asks for the state. What it is told of is as of now or later, so whatever is applied from now on stays
- * until it has that too: else a tombstone that is made and collected while it copies reaches it neither way (I11).
+ * Records that an evicted region has requested this region's state. It receives the current state or a later one, so
+ * everything applied from here on is retained until it has that too. Otherwise it would miss a tombstone that is
+ * created and collected during the copy (I11).
  */
 export function seeding({ header, regions }: Machine, { region, outSince, ended }: SeedingRegion): void {
   const known = header.regions.get(region);
@@ -87,13 +93,16 @@ export function seeding({ header, regions }: Machine, { region, outSince, ended 
     ended === null
       ? known.outSince !== null && compareStamps(outSince, known.outSince) === 0
       : known.outSince === null && report?.origin === ended;
-  // The first time counts: it may still take what it was told then.
+  // Only the first request counts, because the region may still adopt the state that it was sent then.
   if (!isMeant || regions.isSeeding(region)) return;
   const origin = report?.origin ?? unknownOrigin;
   header.regions.set(region, { ...known, outSince, report: { origin, head: 0, positions: regions.positions() } });
 }
 
-/** The region has the state of this one or of another that evicted it at `outSince`: it counts again. */
+/**
+ * Readmits a region that was evicted at `outSince` and has copied the state of a region that evicted it. Returns true
+ * if the record changed.
+ */
 export function reseeded({ header, partition }: Machine, { region, outSince, origin }: ReseededRegion): boolean {
   const known = header.regions.get(region);
   if (known?.outSince === undefined || known.outSince === null || compareStamps(outSince, known.outSince) < 0)
@@ -101,27 +110,31 @@ export function reseeded({ header, partition }: Machine, { region, outSince, ori
   const latest = [known.changedAt, outSince].reduce(stampMax, header.clock);
   const changedAt = stampAfter(latest, 0, header.origin);
   const ended = known.report === null ? undefined : header.origins.get(known.report.origin);
-  // Late frames may still bring its entries, and reports from before.
+  // Mark the old log as ended, because late frames may still deliver its entries and outdated reports.
   if (ended !== undefined && known.report?.origin !== origin) ended.ended = true;
-  // Others may have offered what it has written under its new name; all of that has been applied since.
+  // Other regions may have offered entries of the new log. All of those have been applied since.
   const current = header.origins.get(origin);
   if (current !== undefined) current.offered = 0;
-  // Partition 0 tells the others and the other regions; it alone has the last word.
+  // Only partition 0 sets `changedAt`, because the other partitions and regions follow its record.
   header.regions.set(region, {
     ...known,
     outSince: null,
     evicted: false,
-    // Which log it has begun is known when it reports; until then no other one of its logs is taken for it.
+    // The region's new log is known only once it reports. Until then, none of its other logs may be mistaken for the
+    // current one.
     report: { origin: unknownOrigin, head: 0, positions: new Map() },
     ...(partition === 0 ? { changedAt } : {}),
   });
   return true;
 }
 
-/** This region's log was ended by `from`: a new one begins, and nothing enters it before the state is that region's. */
+/**
+ * Begins a re-seeding, because `from` has ended this region's log. A new log starts, and stays empty until this region
+ * has the state of `from`.
+ */
 export function reseed({ header, regions, values }: Machine, { from, ended, outSince, yields }: OwnEviction): void {
   if (header.reseeding?.ended === ended) {
-    // The one that was to give its state is silent, or waits for this one.
+    // The source region does not respond, or is itself waiting for this region.
     const stage = yields ? 'yields' : header.reseeding.stage;
     header.reseeding = { ...header.reseeding, stage, from, outSince };
     return;
@@ -132,8 +145,8 @@ export function reseed({ header, regions, values }: Machine, { from, ended, outS
 }
 
 /**
- * Late writes from an ended log, each once, in order. They are merged like promotions, so that they bring back nothing
- * that was deleted and forgotten, and enter this region's own log.
+ * Applies late writes from an evicted region's ended log, once each and in order. They are merged like promotions, so
+ * that they cannot restore a key whose tombstone was collected, and they enter this region's own log.
  */
 export function takeOffer(machine: Machine, { region, origin, first, entries }: LogPiece): { dot: Dot; key: string }[] {
   const { header, regions, values, owns } = machine;
@@ -142,7 +155,8 @@ export function takeOffer(machine: Machine, { region, origin, first, entries }: 
   header.origins.set(origin, state);
   const settled: { dot: Dot; key: string }[] = [];
   entries.forEach((bytes, index) => {
-    // It offers from where it was told on. If that lies further on, its log had been cut off for its length.
+    // The region offers entries from the position that it was sent. A gap means that its log was truncated at the size
+    // limit.
     if (first + index <= Math.max(state.applied, state.offered)) return;
     state.offered = first + index;
     const entry = decodeRegionEntry(bytes.slice());
@@ -159,7 +173,10 @@ export function takeOffer(machine: Machine, { region, origin, first, entries }: 
   return settled;
 }
 
-/** Offers that were taken while this region yielded: others may have them from its new log. */
+/**
+ * Reapplies this region's new log after position `from`. It holds the offers that were accepted in the stage `yields`,
+ * which other regions may already have pulled.
+ */
 function again(machine: Machine, from: number): void {
   const { header, regions, values } = machine;
   const { origin } = header;
@@ -172,7 +189,10 @@ function again(machine: Machine, from: number): void {
   });
 }
 
-/** What the state that was adopted had seen by another way is in it, or was deleted there, and perhaps forgotten (I11). */
+/**
+ * The part of an effect that the adopted state lacks. A write that the state has already seen is either in it, or was
+ * deleted, and its tombstone may have been collected (I11).
+ */
 function lacking(machine: Machine, { key, op }: Effect): Effect[] {
   const { header, values, owns } = machine;
   const { context } = header;

@@ -13,13 +13,14 @@ import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { StateHeader } from '../header.ts';
 
-/** The limit per partition. Beyond it, only the highest stamp is kept, and it applies to every key. */
+/** The limit per partition. Beyond it, only the highest timestamp is kept, and it applies to every key. */
 export const legacyTombstonesMax = 65_536;
 
 /**
- * The register deletes of tombstones that the legacy merge rule collected while a region was evicted. A register that the region
- * offers later is compared with them, so that a later delete still wins (I11). Reads, digests and state exchange do not see them.
- * Other types need none, because their deletes name the dots that they remove. `commands.ts` explains why this directory exists.
+ * The register deletes of tombstones that the legacy merge rule collected while a region was evicted. A register that
+ * the region offers later is compared with them, so that a later delete still wins (I11). Reads, digests and
+ * anti-entropy do not see them. Other types need none, because their deletes name the dots that they remove.
+ * `commands.ts` explains why this directory exists.
  */
 export class LegacyTombstones {
   readonly #keys: StateKeys;
@@ -36,7 +37,7 @@ export class LegacyTombstones {
     this.#header = parts.header;
   }
 
-  /** `tombstone` of `key` is dropped, and a region is out. */
+  /** Call when the tombstone of `key` is collected while a region is evicted. */
   add(key: string, tombstone: Value): void {
     const { legacyTombstones } = this.#header;
     const deleted = onlyRegister(tombstone);
@@ -53,26 +54,29 @@ export class LegacyTombstones {
     if (before === null) legacyTombstones.count++;
   }
 
-  /** Those of another region. */
+  /** Adds the legacy tombstones of another region. */
   take(legacyTombstones: readonly { readonly key: string; readonly value: Uint8Array }[]): void {
     for (const { key, value } of legacyTombstones) this.add(key, decodeValue(new ByteReader(value.slice())));
   }
 
-  /** The tombstone that was dropped, as far as it concerns the register; null: there is none. */
+  /** The register part of the key's collected tombstone, or null if there is none. */
   read(key: string): Value | null {
     if (this.#header.legacyTombstones.count === 0) return null;
     const record = this.#store.get(this.#keys.legacyTombstone(key));
     return record === undefined ? null : decodeValue(new ByteReader(record.slice()));
   }
 
-  /** A register with a stamp up to this one may have been deleted by a later write that is forgotten. */
+  /**
+   * A write of the register with a timestamp up to this one may have been removed by a delete whose tombstone was
+   * collected.
+   */
   stampOf(key: string): Stamp {
     const stored = this.read(key);
     const { floor } = this.#header.legacyTombstones;
     return stored === null ? floor : stampMax(floor, valueStamp(stored));
   }
 
-  /** Names of keys above `after`, at most `limit`. */
+  /** At most `limit` keys after `after` that have a legacy tombstone. */
   names(after: string, limit: number): string[] {
     if (this.#header.legacyTombstones.count === 0) return [];
     const { from, to } = this.#keys.range('d');
@@ -80,7 +84,9 @@ export class LegacyTombstones {
     return Array.from(this.#store.scan(range), ({ key }) => key.slice(from.length));
   }
 
-  /** No region is out: nobody offers anything any more. Drops at most `limit`. */
+  /**
+   * Drops at most `limit` legacy tombstones. Call it only when no region is evicted, so that no more offers can arrive.
+   */
   drop(limit: number): void {
     const { legacyTombstones } = this.#header;
     const names = this.names('', limit);

@@ -5,7 +5,10 @@ import { blankRecord, claimOn, isAccepting, lockRegionOf, type LockRecord } from
 
 const prefixes = ['', 'a', 'ab'];
 
-/** How much a region has of one incarnation's record: a version of it, and a deletion of all versions up to some other one. */
+/**
+ * A region's replicated view of one incarnation's record: the version that it has, and the version up to which it has
+ * seen a deletion.
+ */
 interface Copy {
   readonly version: number;
   readonly deleted: number;
@@ -60,7 +63,7 @@ class Model {
     else for (const { own, isDead } of this.regions) if (isDead) region.evicted.add(own.region);
   }
 
-  /** Ends all leases, evicts the dead, and delivers everything until nothing changes. */
+  /** Ends all leases, evicts the lost regions, and delivers all records until nothing changes. */
   settle(): void {
     for (let round = 0; round < 8; round++)
       for (const region of this.live) {

@@ -16,14 +16,16 @@ import {
 } from './record.ts';
 
 /*
- * How regions agree on who accepts guarded writes (docs/internals/replication.md). Rules only say which region should. A region does so
- * while it has a claim, and it derives its claims from the records of the other regions, which may be arbitrarily late.
+ * How regions agree on which of them accepts guarded writes (docs/internals/replication.md). Rules only specify the
+ * desired region. A region accepts the writes while it has a claim, and it derives its claims from the records of the
+ * other regions, which may be arbitrarily late.
  *
- * A region takes a claim only when every other region's record has exactly its rules and no conflicting claim. Rules only grow, so such a
- * record stays true: its region can claim those keys again only under later rules, and then needs this region's record to show them.
+ * A region takes a claim only when every other region's record has exactly its rules and no conflicting claim. Rules
+ * only grow, so such a record stays true: its region can claim those keys again only under later rules, and then needs
+ * this region's record to show them.
  */
 
-/** What a region knows when it takes a step. */
+/** The inputs from which a region computes its next record. */
 export interface ClaimView {
   /** All stored records but the region's current one. */
   readonly records: readonly LockRecord[];
@@ -41,7 +43,7 @@ interface Step {
   readonly view: ClaimView;
   /** The records of the peers. A region that was rebuilt has two until it deletes the earlier one. */
   readonly others: readonly LockRecord[];
-  /** Those of `others` that have the same rules as `own`. */
+  /** The records in `others` that have the same rules as `own`. */
   readonly level: readonly LockRecord[];
   /** Every peer has the same rules, and knows the same incarnations. */
   readonly isUnanimous: boolean;
@@ -104,7 +106,8 @@ function nextClaim({ prefix, claim }: ClaimedRule, step: Step): Claim {
   const wanted = region === own.region ? 'exclusive' : region === anyRegion ? 'shared' : 'none';
   const leases = { rules: own.rules, view };
   if (isAccepting(claim) && wanted !== 'exclusive') {
-    // Only the eviction of a live region leads to conflicting claims. The region that the rule does not name yields at once.
+    // Only the eviction of a live region leads to conflicting claims. The region that the rule does not name yields
+    // immediately.
     if (level.some((other) => isConflict(claim, claimOn(other, prefix)))) return 'draining';
     // The region keeps serving until the rule can take effect, and until no lock that it granted is held.
     const hasTaker = region === null || wanted === 'shared' || view.peers.includes(region);
@@ -115,11 +118,11 @@ function nextClaim({ prefix, claim }: ClaimedRule, step: Step): Claim {
 }
 
 function mayTake(wanted: Claim, prefix: string, { own, view, others, level, isUnanimous }: Step): boolean {
-  // A state exchange brings keys in their order, so a record can arrive before the writes that preceded it.
+  // Anti-entropy transfers keys in key order, so a record can arrive before the writes that preceded it.
   const isCaughtUp = ({ positions }: LockRecord): boolean => view.hasApplied(positions);
   const isFree = (claim: Claim): boolean => (wanted === 'exclusive' ? claim === 'none' : claim !== 'exclusive');
   if (isUnanimous && others.every((other) => isFree(claimOn(other, prefix)) && isCaughtUp(other))) return true;
-  // The predecessor had the only claim, so its word is enough, unless it has been rebuilt since.
+  // The predecessor had the only claim, so its record suffices, unless that region has been rebuilt since.
   const predecessor = level.find((other) => longestMatch(other.rules, prefix)?.successor === own.origin);
   if (predecessor === undefined || wanted !== 'exclusive' || !own.isAdmitted) return false;
   return (
@@ -139,7 +142,10 @@ function hasLeases(
   return view.hasLeases(kind, prefix, (key) => longestMatch(rules, key)?.prefix === prefix);
 }
 
-/** Eviction is unilateral, so another region may still count one that this region has evicted. */
+/**
+ * The incarnations as a comparable string, without evicted regions. Eviction is unilateral, so another region may still
+ * list a region that this one has evicted.
+ */
 function namesOf(incarnations: readonly Incarnation[], { isEvicted }: ClaimView): string {
   return incarnations.flatMap(({ region, origin }) => (isEvicted(region) ? [] : [`${region}/${origin}`])).join();
 }

@@ -4,7 +4,10 @@ import type { Rejection } from '../result.ts';
 import { claimOn, isAccepting, lockRegionOf, mergeRules, ruleFor, type LockRecord, type LockRule } from './record.ts';
 import { otherRecords, ownRecord, peersOf } from './stored.ts';
 
-/** Why this region must not apply a guarded write to these keys; null: it may. Call it when the write is applied. */
+/**
+ * The reason why this region must reject a guarded write to these keys, or null if it may apply the write. Call it when
+ * the write is applied.
+ */
 export function refusalOfGuardedWrite(machine: Machine, intervals: readonly KeyInterval[]): Rejection | null {
   if (intervals.length === 0 || machine.header.regions.size === 0) return null;
   const own = ownRecord(machine) ?? { rules: [] };

@@ -36,7 +36,10 @@ export interface Incarnation {
   readonly origin: ReplicaId;
 }
 
-/** What one incarnation of a region has committed about lock regions. No other incarnation changes it, so merges never conflict. */
+/**
+ * The lock-region state that one incarnation of a region has committed. No other incarnation changes it, so merges
+ * never conflict.
+ */
 export interface LockRecord extends Incarnation {
   /** Every rule that the region has seen, sorted by prefix. A rule is only ever replaced by a higher one. */
   readonly rules: readonly ClaimedRule[];
@@ -44,7 +47,10 @@ export interface LockRecord extends Incarnation {
   readonly knows: readonly Incarnation[];
   /** All regions have known this incarnation at some time, so none of them takes a claim without its consent. */
   readonly isAdmitted: boolean;
-  /** What the region had applied when it wrote the record. This includes every guarded write under a claim that it has given up. */
+  /**
+   * The log positions that the region had applied when it wrote the record. They cover every guarded write under a
+   * claim that it has given up.
+   */
   readonly positions: Positions;
 }
 

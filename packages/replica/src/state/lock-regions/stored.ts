@@ -11,7 +11,10 @@ import { nextRecord, type ClaimView } from './claims.ts';
 import { LeasedKeys } from './leased-keys.ts';
 import { blankRecord, lockRecordLayout, type Incarnation, type LockRecord } from './record.ts';
 
-/* These are ordinary registers under the reserved prefix, so region logs and state exchanges carry them, also through 0.2. */
+/*
+ * The records are ordinary registers under the reserved prefix, so region logs and anti-entropy carry them, even
+ * through regions of 0.2.
+ */
 const recordPrefix = '\u0000skerry/lock-regions/';
 const frontEndPrefix = '\u0000skerry/front-ends/';
 const nodesLayout = list(node);
@@ -62,7 +65,7 @@ export function lockRecordsIn(store: Pick<StorageReader, 'scan'>, keys: StateKey
   return records;
 }
 
-/** The stored records, and what this region makes of them. */
+/** The stored records, and the next record that this region derives from them. */
 export interface LockState {
   readonly stored: LockRecord | null;
   readonly next: LockRecord;

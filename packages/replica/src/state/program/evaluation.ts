@@ -63,7 +63,7 @@ const holdingFailures = {
  */
 export class Evaluation {
   readonly overlay: Overlay;
-  /** One for each step that has succeeded, in order. */
+  /** One result for each step that has succeeded, in order. */
   readonly results: Result[] = [];
   readonly failures: StepFailure[] = [];
   readonly #machine: Machine;
@@ -134,7 +134,7 @@ export class Evaluation {
   #holdingAfter(step: PutStep & { readonly isNative?: true }, before: Contents): ReturnType<typeof afterPut> {
     const { lease = null } = step;
     if (step.keepLease === true) return { lease: before.lease, lockIndex: 0 };
-    // Logs of earlier versions attach keys to a lease that is over but not yet removed.
+    // Logs of earlier versions attach keys to a lease that has expired but is not yet removed.
     if (step.isNative === true && lease !== null)
       return this.#machine.leases.find(lease) === null ? 'noLease' : { lease, lockIndex: 0 };
     return afterPut(this.#machine, before, lease);

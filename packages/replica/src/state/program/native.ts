@@ -18,7 +18,7 @@ export class NativeTxn {
   /** Why the chosen branch cannot be applied; null if it can. */
   readonly refusal: CommandErrorCode | null;
   readonly #evaluation: Evaluation;
-  /** The results in order. A timestamp of the transaction's own is still missing where `write` is set. */
+  /** The results in order. Where `write` is set, the result still lacks the timestamp of that write. */
   readonly #results: readonly (TxnResult & { readonly write: Write | null })[];
 
   constructor(machine: Machine, { compares, then, otherwise }: Txn) {

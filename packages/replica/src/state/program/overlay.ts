@@ -6,7 +6,7 @@ import { putRegister, type Holding } from '../leases/holding.ts';
 import { deleteKey, type Machine } from '../machine.ts';
 import type { Budget } from './budget.ts';
 
-/** What a key holds, as far as a write depends on it. */
+/** The parts of a key's state that a write depends on. */
 export interface Contents extends Holding {
   /** Null if the key does not exist. */
   readonly type: ValueType | null;
@@ -76,7 +76,7 @@ export class Overlay {
     return write === null ? currentState(this.#machine, key) : this.#stateAfter(write);
   }
 
-  /** The registers of the interval in key order. Items that are undefined mean nothing. */
+  /** The registers of the interval in key order. The caller skips items that are undefined. */
   *statesIn(interval: KeyInterval): States {
     if (interval.end === undefined) return yield this.stateOf(interval.key) ?? undefined;
     this.#budget.scan(this.#latestWrites().size);
@@ -121,7 +121,10 @@ export class Overlay {
     this.#writes.push({ key, ...missing, isNew: true, namedLease: null, isNative: false, stamp: null });
   }
 
-  /** Applies every write in its order, also one that a later write replaces, because logs of earlier versions were applied that way. */
+  /**
+   * Applies every write in order, even one that a later write replaces, because logs of earlier versions were applied
+   * that way.
+   */
   commit(): void {
     const machine = this.#machine;
     for (const write of this.#writes) {

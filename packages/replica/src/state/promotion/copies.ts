@@ -24,7 +24,7 @@ interface Pending extends WriteName {
   readonly idempotency?: Idempotency | undefined;
 }
 
-/** The same for all pending writes of which only one takes effect. */
+/** The deduplication key of a pending write. Among the writes with the same key, only one takes effect. */
 export function nameOf(pending: Pending): string {
   return deduplicatedBy(pending)?.name ?? `${pending.client}:${pending.sequence}`;
 }
@@ -41,9 +41,9 @@ const aliasLayout = record<DotAlias>({
 });
 
 /**
- * Copies of one quorum-less write, which a client retried at a second node: each has a dot of its own, and the first to be
- * promoted is the write. What was written at the second node observed the other dot; it is told here what to call it, or a
- * remove would leave the element there that it was answered to have removed (I7, I11).
+ * Tracks duplicates of quorum-less writes. If a client retries a write at a second node, each node assigns its own dot,
+ * and only the first to be promoted takes effect. Later writes at the second node refer to the other dot, so this class
+ * maps it to the promoted one. Otherwise an acknowledged removal would leave its element in the set (I7, I11).
  */
 export class Copies {
   readonly #keys: StateKeys;
@@ -70,14 +70,17 @@ export class Copies {
     for (const { value } of store.scan(keys.range('a'))) this.#aliases.add(decoded(aliasLayout, value));
   }
 
-  /** `second` is a copy of the write that was promoted as `first`, on which `committed` came about. */
+  /**
+   * Records that `second` duplicates the write that was promoted under the dot `first`. `committed` is the key's
+   * committed value.
+   */
   add(second: Operation, first: Dot, committed: Value | null): void {
     const alias = aliasOf(second, first, generationOf(committed, first));
     this.#aliases.add(alias);
     this.#store.defer(this.#keys.alias(second.dot.replica, second.dot.sequence), encoded(aliasLayout, alias));
   }
 
-  /** Its receipt is forgotten. */
+  /** Drops the alias of a dot whose receipt is being dropped. */
   forget(dot: Dot): void {
     if (!this.#aliases.has(dot)) return;
     this.#aliases.delete(dot);
@@ -94,7 +97,7 @@ export class Copies {
     return { ...request, context };
   }
 
-  /** True if a pending write is what its node made of it: no copy of it is settled, nor was one of any other. */
+  /** True if a pending write can be used unchanged: no duplicate of it has been settled, and no dot has an alias. */
   isAsWritten(pending: Pending): boolean {
     return this.#aliases.isEmpty && this.#sessions.fateOf(pending) === null && this.#firstAttempt(pending) === null;
   }
@@ -104,7 +107,9 @@ export class Copies {
     return idempotency === null ? null : this.#idempotency.find(idempotency);
   }
 
-  /** What the pending writes of one key, in order, come to on `committed`: each write once, whatever copies of it there are. */
+  /**
+   * The operations to apply on top of `committed` for the pending writes of one key, in order and without duplicates.
+   */
   distinct(held: readonly Pending[], committed: Value | null): readonly Operation[] {
     if (held.length === 0) return [];
     const here: Map<string, Operation> = new Map();
@@ -121,7 +126,7 @@ export class Copies {
         const to = copy === undefined ? generationOf(committed, first) : incrementOf(copy).generation;
         aliases.add(aliasOf(write.op, first, to));
       }
-      // What was fenced is not there either.
+      // This also skips writes that were fenced.
       if (first !== null || isDone) continue;
       here.set(name, write.op);
       ops.push(write.op);

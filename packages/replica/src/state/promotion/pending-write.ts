@@ -4,15 +4,15 @@ import { decodePromote } from '../command.ts';
 import { readNode } from '../fields.ts';
 import type { Promotion } from './promotion.ts';
 
-/** A quorum-less write that this node holds durably and that is not committed, as far as it knows. */
+/** A quorum-less write that this node has stored durably and does not know to be committed. */
 export interface PendingWrite {
   readonly write: Promotion;
   readonly client: ClientId;
   readonly sequence: number;
   readonly idempotency?: Idempotency | undefined;
-  /** Name of the node that accepted it. */
+  /** The node that accepted the write. */
   readonly origin: NodeId;
-  /** The command that promotes it: encoded once, for the disk, the other nodes and the log. */
+  /** The command that promotes the write. It is encoded once, for the disk, the other nodes and the Raft log. */
   readonly command: Uint8Array;
 }
 

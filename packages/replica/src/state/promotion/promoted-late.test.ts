@@ -20,7 +20,7 @@ import { StateMachine } from '../state-machine.ts';
 const writer = replicaId(5);
 const [x, y] = [utf8Encode('x'), utf8Encode('y')] as const;
 
-/** A region of one, which forgets a tombstone as soon as it is there. */
+/** The state machine of a single region, which collects each tombstone immediately. */
 class Machine {
   readonly state: StateMachine;
   #index = 1;
@@ -64,7 +64,7 @@ class Machine {
     });
   }
 
-  /** What is shown of the key. */
+  /** The key's value as a reader sees it. */
   shown(): unknown {
     const view = viewOf(this.state.read('k')?.value ?? null);
     return view !== null && 'context' in view ? { ...view, context: '' } : view;
@@ -75,7 +75,7 @@ class Machine {
   }
 }
 
-/** Writes of one key, each by a writer who saw those before; the first by another node. */
+/** Writes of one key, each of which has seen the earlier ones. The first comes from another node. */
 function writesOf(requests: readonly WriteRequest[]): Promotion[] {
   let seen: Value | null = null;
   return requests.flatMap((request, index) => {

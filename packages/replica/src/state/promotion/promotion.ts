@@ -2,14 +2,14 @@ import { DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 import { decodeOperation, decodeStamp, encodeOperation, encodeStamp, type Operation, type Stamp } from '@skerry/crdt';
 import type { Field } from '../record.ts';
 
-/** A pending write as it is promoted. */
+/** The content of a pending write, as the `promote` command carries it. */
 export interface Promotion {
   readonly key: string;
-  /** With the writer's own stamp. */
+  /** The operation, with the timestamp that the accepting node assigned. */
   readonly op: Operation;
-  /** The key's stamp as the writing node saw it; null: no such key. */
+  /** The key's timestamp as the accepting node saw it, or null if the key had no record there. */
   readonly base: Stamp | null;
-  /** `base` is that of a tombstone: the writer saw no value. */
+  /** True if `base` is the timestamp of a tombstone, so the writer saw no value. */
   readonly baseDeleted?: boolean;
 }
 

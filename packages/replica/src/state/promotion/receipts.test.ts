@@ -8,7 +8,7 @@ import { decodeReceipts, encodeReceipts, Receipts, receiptsPerPage, type Settled
 const keys = stateKeys(partitionId(0), 0);
 const client = (number: number) => clientId(number.toString(16).padStart(32, '0'));
 
-/** The `n`-th receipt of a mix of replicas, clients and ends. */
+/** The `n`-th receipt of a mix of replicas, clients and outcomes. */
 function receiptOf(n: number): Settled {
   const replica = replicaId(1 + (n % 3));
   return {

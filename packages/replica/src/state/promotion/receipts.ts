@@ -5,25 +5,25 @@ import type { ReceiptState } from '@skerry/api';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { client, list, optional, stamp, text, encoded, decoded } from '../record.ts';
 
-/** What became of a quorum-less write. */
+/** The outcome of a quorum-less write. */
 export interface ReceiptRecord {
   readonly state: Exclude<ReceiptState, 'accepted' | 'unknown'>;
-  /** Stamp of the value that stands at the key because of it or instead of it. */
+  /** The timestamp of the key's resulting value: that of this write, or of the write that superseded it. */
   readonly stamp: Stamp | null;
   readonly reason: string | null;
 }
 
-/** A client's write: its number is the same in all copies. */
+/** Identifies a client's write. All duplicates of the write have the same sequence number. */
 export interface WriteName {
   readonly client: ClientId;
   readonly sequence: number;
 }
 
-/** A receipt as it is kept. */
+/** A stored receipt. */
 export interface Settled {
   readonly dot: Dot;
   readonly receipt: ReceiptRecord;
-  /** Whose first copy it is; null: it is a second one, or was rejected. */
+  /** The client's write that was promoted under this dot. Null for a duplicate and for a rejected write. */
   readonly write: WriteName | null;
 }
 
@@ -34,10 +34,10 @@ const keysLayout = list(optional(text));
 
 const states = ['promoted', 'merged', 'superseded', 'rejected'] as const;
 
-/** Receipts in one record. */
+/** The number of receipts in one storage record. */
 export const receiptsPerPage = 256;
 
-/** What may stand on a page, so that few are read to find one receipt: sequences from and to. */
+/** The range of sequence numbers that each replica and client has on a page, so that a lookup reads few pages. */
 interface PageIndex {
   readonly replicas: Map<ReplicaId, Range>;
   readonly clients: Map<ClientId, Range>;
@@ -55,16 +55,16 @@ interface Range {
 }
 
 /**
- * Settled receipts of one partition, numbered in the order of settling so that the oldest can be forgotten, and kept in
- * pages of {@link receiptsPerPage}.
+ * The receipts of one partition's settled quorum-less writes, stored in pages of {@link receiptsPerPage}. They are
+ * numbered in the order of settling, so that the oldest can be dropped.
  */
 export class Receipts {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  /** Shared with the header, which stores it. `first` begins a page. */
+  /** Shared with the header, which stores it. `first` is always the start of a page. */
   readonly #numbers: { first: number; next: number };
   readonly #index: Map<number, PageIndex> = new Map();
-  /** The page that is not full. */
+  /** The last page, which is not full yet. */
   #last: Settled[] = [];
   #lastKeys: (string | null)[];
   #lastDirty = false;
@@ -111,7 +111,7 @@ export class Receipts {
     return this.#searchDot(dot)?.settled.receipt ?? null;
   }
 
-  /** The copy of the write that was promoted, as long as its receipt is kept. */
+  /** The receipt of the first duplicate of the write to be promoted, or null if it is no longer retained. */
   firstOf({ client, sequence }: WriteName): Settled | null {
     const found = this.#search(
       ({ clients }) => isWithin(clients.get(client), sequence),
@@ -120,12 +120,15 @@ export class Receipts {
     return found?.settled ?? null;
   }
 
-  /** True if a page can be forgotten and `countMax` be kept. */
+  /** True if at least `countMax` receipts would remain after the oldest page is dropped. */
   isOver(countMax: number): boolean {
     return this.count >= countMax + receiptsPerPage;
   }
 
-  /** Forgets the oldest down to `countMax` or a page more, at most `limit` of them, and tells which. */
+  /**
+   * Drops the oldest pages while at least `countMax` receipts remain, and yields the dropped receipts. It stops once it
+   * has dropped `limit`.
+   */
   *trim(countMax: number, limit: number): Generator<Settled, void, undefined> {
     for (let left = limit; left > 0 && this.isOver(countMax); left -= receiptsPerPage) {
       const page = pageOf(this.#numbers.first);
@@ -137,7 +140,7 @@ export class Receipts {
     }
   }
 
-  /** Writes what changed into the deferred writes; call before they enter a batch. */
+  /** Stages the changed page in the store. Call it before the deferred writes enter a batch. */
   save(): void {
     if (!this.#lastDirty) return;
     this.#lastDirty = false;
@@ -160,7 +163,7 @@ export class Receipts {
     );
   }
 
-  /** The newest first. */
+  /** Searches the pages, newest first. */
   #search(mayBeOn: (index: PageIndex) => boolean, isIt: (one: Settled) => boolean): Found | null {
     const lastPage = pageOf(this.#numbers.next);
     for (let page = lastPage; page >= pageOf(this.#numbers.first); page--) {
@@ -183,7 +186,9 @@ export class Receipts {
   }
 }
 
-/** What recurs (replicas and clients) is written where it comes first; later its number stands there. */
+/**
+ * Encodes a page. Each replica and client ID is written in full at its first occurrence, and as an index afterwards.
+ */
 export function encodeReceipts(receipts: readonly Settled[]): Uint8Array {
   assert(receipts.length <= receiptsPerPage, 'a page has room for all', { count: receipts.length });
   const writer = new ByteWriter(48 * receipts.length + 256);

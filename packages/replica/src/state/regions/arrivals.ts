@@ -9,29 +9,35 @@ import type { Values } from '../values/values.ts';
 import { isAsNew, type Whole, type Written } from './whole.ts';
 import { ownPartOf } from './own-part.ts';
 
-/** An entry that is kept back. */
+/** A log entry that is held back. */
 interface Kept extends Place {
   readonly keys: readonly string[];
-  /** undefined: it only comes behind others. */
+  /** The write set of the entry's transaction. Undefined for an ordinary entry that only waits behind another one. */
   readonly whole: Whole | undefined;
 }
 
 interface ArrivalsParts extends MachineParts {
   readonly values: Values;
-  /** The rest of that log's transactions may never come. Without `safeEvictionFeature`, nothing of it is kept back. */
+  /**
+   * True if the missing parts of that log's transactions may never arrive. Without `safeEvictionFeature`, such a log's
+   * entries are not held back.
+   */
   readonly isEnded: (origin: ReplicaId) => boolean;
 }
 
 /**
- * Entries of other regions' logs on their way into the values. Partition 0 has the part of a transaction that came first, partition 1 waits
- * for its own: so partition 0 keeps back its part, and what comes behind it in the same log with a key in common. Entries of other keys
- * pass: two transactions may stand in one order in this log and in the other one in the next, and each would wait for the other.
+ * Applies the entries of other regions' logs, so that cross-partition transactions become visible atomically. The parts
+ * of a transaction arrive separately, in the log of each partition. A partition holds back its part until all parts
+ * have arrived, and also holds back later entries of the same log that share a key with it.
+ *
+ * Entries for other keys are applied immediately. Two transactions can be in opposite orders in the logs of two
+ * partitions, so holding back the entire log could deadlock.
  */
 export class Arrivals {
   readonly #parts: ArrivalsParts;
-  /** By log, in its order. */
+  /** The held-back entries by log and sequence number, in log order. */
   readonly #logs: Map<ReplicaId, Map<number, Kept>> = new Map();
-  /** Numbers of the entries that touch a key, in their order. */
+  /** For each log and key, the sequence numbers of the held-back entries that write the key, in order. */
   readonly #lines: Map<string, number[]> = new Map();
   readonly #byName: Map<string, Kept> = new Map();
   readonly #freed: Kept[];
@@ -50,7 +56,7 @@ export class Arrivals {
     this.#freed = all.filter((kept) => kept.whole === undefined && this.#isFirst(kept));
   }
 
-  /** Some were kept back for keys that have gone to another partition since. */
+  /** True if some entries were held back only because of keys that a split has since moved to another partition. */
   get hasFreed(): boolean {
     return this.#freed.length > 0;
   }
@@ -63,21 +69,24 @@ export class Arrivals {
     return this.#logs.size === 0;
   }
 
-  /** Parts that wait for nothing but the others, since this was asked last. */
+  /**
+   * Returns the transactions whose part has reached the front of its keys' queues since the last call. These wait only
+   * for their other parts.
+   */
   takeNews(): readonly Whole[] {
     const news = this.#news;
     if (news.length > 0) this.#news = [];
     return news;
   }
 
-  /** All of them. */
+  /** All transactions whose part is at the front of its keys' queues. */
   first(): readonly Whole[] {
     return Array.from(this.#byName.values()).flatMap((kept) =>
       kept.whole !== undefined && this.#isFirst(kept) ? [kept.whole] : [],
     );
   }
 
-  /** The log entry of this transaction's part that is kept back, or null. */
+  /** The log position of this transaction's held-back part, or null. */
   placeOf(name: string): Place | null {
     return this.#byName.get(name) ?? null;
   }
@@ -86,13 +95,18 @@ export class Arrivals {
     return this.#byName.has(name);
   }
 
-  /** Entries of the log up to here took effect. Of those that come later, some did, too. */
+  /**
+   * The position up to which all entries of the log have been applied. Some later entries may have been applied too.
+   */
   wholeUpTo(origin: ReplicaId, received: number): number {
     const next = this.#logs.get(origin)?.keys().next();
     return next === undefined || next.done === true ? received : Math.min(received, next.value - 1);
   }
 
-  /** True if an entry of this key is kept back that whoever saw so much of the logs elsewhere may have seen there. */
+  /**
+   * True if a session that has seen the positions `seen` may have seen an entry that is held back here. Only entries
+   * for `key` count, unless it is null.
+   */
   keepsBack(key: string | null, seen: readonly Place[]): boolean {
     if (this.isEmpty) return false;
     return seen.some(({ origin, sequence }) => {
@@ -102,7 +116,7 @@ export class Arrivals {
     });
   }
 
-  /** The next entry of a log. */
+  /** Applies the next entry of a log, or holds it back. */
   take(at: Place, bytes: Uint8Array, isEnded: boolean): void {
     const entry = this.#entryOf(at, bytes);
     const isForced = isEnded && !this.#holdsEnded;
@@ -115,9 +129,12 @@ export class Arrivals {
   }
 
   /**
-   * True if this partition has what the transaction wrote of the key, and nothing is to be let in before. Where its entry did not come, as
-   * the values were exchanged or others wrote later, the stamp tells. `isLate`: so does a key that is not there, if it was deleted; before
-   * that time, what was deleted may be on its way here.
+   * True if this partition has the transaction's write of the key, and no earlier held-back entry blocks it. If the
+   * entry is not held back, the key's timestamp decides, because anti-entropy or a later write may have taken the
+   * entry's place.
+   *
+   * With `isLate`, a missing key also satisfies a delete. The caller sets it only after a delay, because until then the
+   * deleted value may still be in flight.
    */
   has(name: string, written: Written, isLate: boolean): boolean {
     const kept = this.#byName.get(name);
@@ -128,7 +145,7 @@ export class Arrivals {
     return isAsNew(current === null ? header.collected : valueStamp(current), written);
   }
 
-  /** All of the transaction is here. */
+  /** Applies this partition's part of a transaction whose parts have all arrived. */
   letIn(name: string): void {
     const kept = this.#byName.get(name);
     if (kept !== undefined) this.#letIn([kept]);
@@ -143,7 +160,7 @@ export class Arrivals {
     for (const origin of [...this.#logs.keys()]) if (this.#parts.isEnded(origin)) this.letInAll(origin);
   }
 
-  /** What stands in the log up to here came in another way. */
+  /** Drops the held-back entries of a log up to `upTo`, because anti-entropy has delivered their writes. */
   drop(origin: ReplicaId, upTo: number): void {
     const freed = new Set<Kept>();
     for (let next = this.#next(origin); next !== undefined && next.sequence <= upTo; next = this.#next(origin))
@@ -151,7 +168,10 @@ export class Arrivals {
     this.#letIn([...freed].filter((one) => this.#isDue(one)));
   }
 
-  /** Moves all that is kept back of a log to the conflict ledger. The dots stay unseen, so anti-entropy can still bring the writes. */
+  /**
+   * Moves all held-back entries of a log to the conflict ledger. The dots stay unseen, so anti-entropy can still
+   * deliver the writes.
+   */
   discard(origin: ReplicaId): void {
     const { store, values } = this.#parts;
     for (let next = this.#next(origin); next !== undefined; next = this.#next(origin)) {
@@ -167,7 +187,7 @@ export class Arrivals {
     this.#news = [];
   }
 
-  /** What entries have settled since this was asked last. */
+  /** Returns the dots that applied entries have settled since the last call. */
   takeSettled(): readonly { readonly dot: Dot; readonly key: string }[] {
     const settled = this.#settled;
     if (settled.length > 0) this.#settled = [];
@@ -209,7 +229,10 @@ export class Arrivals {
     return keys.every((key) => this.#lines.get(lineOf(origin, key))?.[0] === sequence);
   }
 
-  /** Nothing keeps it back any more, now that those before it have gone. */
+  /**
+   * True if the entry can be applied because no earlier entry blocks it. An unblocked transaction part is instead
+   * queued for {@link takeNews}.
+   */
   #isDue(kept: Kept): boolean {
     if (!this.#isFirst(kept)) return false;
     if (kept.whole !== undefined) this.#news.push(kept.whole);
@@ -230,7 +253,7 @@ export class Arrivals {
     if (this.#isFirst(kept)) this.#news.push(whole);
   }
 
-  /** Answers those that came behind it. */
+  /** Removes a held-back entry, and returns the entries that are next in the queues of its keys. */
   #remove(kept: Kept): readonly Kept[] {
     const { origin, sequence, keys, whole } = kept;
     this.#parts.store.deferDelete(this.#key(kept));

@@ -9,7 +9,10 @@ type Log = readonly [
   endedAt: readonly (readonly [log: number, sequence: number])[] | null,
 ];
 
-/** The names of those that are whole, of logs of which so much is applied here, and in common. */
+/**
+ * The IDs of the fully replicated logs, given each log's position in this region and the position that all regions have
+ * reached.
+ */
 function whole(...logs: readonly Log[]): ReplicaId[] {
   const positions = (of: readonly (readonly [number, number])[]): Map<ReplicaId, number> =>
     new Map(of.map(([log, sequence]) => [replicaId(log), sequence] as const));

@@ -4,9 +4,12 @@ import type { OriginState } from './region-log.ts';
 import type { Positions } from './region-record.ts';
 
 /**
- * Logs that have ended, and of which every region has all that there will ever be: what is applied here, and what their regions
- * had of other logs when they began new ones, be it offers of the rest. Nobody needs to wait for positions beyond that. Two may
- * name each other, so each of them is taken for one until something is missing.
+ * The ended logs whose surviving entries have reached every region, so that nothing needs to wait for later positions.
+ * Only the legacy merge rule uses this. `common` holds the positions that all regions have reached.
+ *
+ * A log qualifies if all regions have as much of it as this region, and have also reached its `endedAt` positions,
+ * which cover any entries that were offered from it. Two logs can depend on each other, so the search starts with all
+ * candidates and removes those with a missing dependency.
  */
 export function wholeLogs(
   origins: ReadonlyMap<ReplicaId, Pick<OriginState, 'applied' | 'endedAt'>>,
@@ -31,14 +34,14 @@ interface Known {
   readonly region: RegionId;
 }
 
-/** The log's region has begun another log, so it will never write this one again. */
+/** True if the log's region has started another log, and so will never write to this one again. */
 export function isReplaced(log: ReplicaId, { header, region }: Known): boolean {
   const known = header.origins.get(log);
   if (known === undefined) return false;
   return known.region === region ? log !== header.origin : known.ended || known.endedAt !== null;
 }
 
-/** Nobody waits for more of the log: it was replaced, or its region is evicted. */
+/** True if no further entries of the log are awaited, because it was replaced or its region is evicted. */
 export function isGone(log: ReplicaId, known: Known): boolean {
   const { origins, regions } = known.header;
   const region = origins.get(log)?.region;

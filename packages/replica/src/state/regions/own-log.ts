@@ -12,13 +12,16 @@ import type { Positions } from './region-record.ts';
 import { dotsToSkip } from './skipped-dots.ts';
 import type { Whole } from './whole.ts';
 
-/** Where in which log an effect stands. */
+/** The position of an entry: a region log and a sequence number in it. */
 export interface Place {
   readonly origin: ReplicaId;
   readonly sequence: number;
 }
 
-/** This region's own log, while the commands of one batch are applied: what each comes to is one entry. */
+/**
+ * Builds the entries of this region's own log while a batch of commands is applied. The effects of each command form
+ * one entry.
+ */
 export class OwnLog {
   readonly #header: StateHeader;
   readonly #region: RegionId;
@@ -27,7 +30,7 @@ export class OwnLog {
   /** The entries that the commands of this batch have made, encoded. */
   readonly #entries: EntryListWriter = new EntryListWriter();
   #entryCount = 0;
-  /** Of the entry that is being made. */
+  /** This field and the following ones describe the entry of the current command. */
   #effects: Effect[] = [];
   #settled: RegionEntry['settled'][number][] = [];
   #isEmpty = true;
@@ -48,7 +51,7 @@ export class OwnLog {
     if (this.#header.origin === 0) this.rename(founder);
   }
 
-  /** A new log, as of an empty region. */
+  /** Starts a new, empty log, whose ID is derived from `founder`. */
   rename(founder: ReplicaId | string): void {
     const header = this.#header;
     header.origin = originOf(this.#region, this.#partition, founder);
@@ -62,7 +65,7 @@ export class OwnLog {
     return { replica: header.origin, sequence: header.lastDot + dotsToSkip(header) + 1 };
   }
 
-  /** A write has taken {@link nextDot}. */
+  /** Call when a write has used {@link nextDot}. */
   useDot(): void {
     this.#skipDots();
     this.#header.lastDot++;
@@ -78,7 +81,7 @@ export class OwnLog {
     header.dotTerm = header.term;
   }
 
-  /** `isLeased`: other regions delete the value if they evict this one. */
+  /** Adds an effect to the current entry. With `isLeased`, other regions delete the value if they evict this region. */
   add(key: string, op: Operation, isLeased = false): void {
     this.#isEmpty = false;
     if (isLeased) (this.#leased ??= []).push(op.dot.sequence);
@@ -90,7 +93,10 @@ export class OwnLog {
     if (this.#header.regions.size > 0) this.#settled.push(dot);
   }
 
-  /** What the command at hand writes is a part of that. It makes an entry in any case: others wait for it. */
+  /**
+   * Marks the current command as a part of a cross-partition transaction. It then makes an entry even without effects,
+   * because other regions wait for every part.
+   */
   isPartOf(whole: Whole): void {
     this.#whole = whole;
   }
@@ -100,7 +106,10 @@ export class OwnLog {
     this.#purge = purge;
   }
 
-  /** `note`: the command's author and message, which its effects take to other regions. */
+  /**
+   * Finishes the current command's entry. `note` is the command's author and message, which the entry carries to other
+   * regions.
+   */
   endCommand(note: Note | null): void {
     const whole = this.#whole;
     if (this.#isEmpty && whole === undefined) return;
@@ -134,7 +143,7 @@ export class OwnLog {
     const header = this.#header;
     if (header.regions.size > 0 && isFinalized(header.clusterVersion)) header.dotTerm ??= header.term;
     const own = this.#own();
-    // Written before this region knew of another one: those may stand in one batch with what is written after.
+    // Entries from before this region knew another region are counted but not stored. One batch can have both kinds.
     const unlogged = this.#entryCount - this.#entries.count;
     if (unlogged > 0) {
       own.applied += unlogged;
@@ -146,12 +155,12 @@ export class OwnLog {
     own.applied += count;
   }
 
-  /** Of the entry that the command at hand makes. */
+  /** The position that the current command's entry will have. */
   place(): Place {
     return { origin: this.#header.origin, sequence: this.#own().applied + this.#entryCount + 1 };
   }
 
-  /** All that is applied here, what the commands of this batch wrote included. */
+  /** The applied positions of all logs, including the entries that this batch has made so far. */
   positions(): Positions {
     const { origins, origin } = this.#header;
     const positions = new Map(Array.from(origins, ([one, { applied }]) => [one, applied] as const));

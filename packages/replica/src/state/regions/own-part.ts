@@ -3,8 +3,9 @@ import type { RegionEntry } from './region-entry.ts';
 import type { Whole } from './whole.ts';
 
 /**
- * What an entry of a region log comes to in one partition. It may have been written before a split: then both halves read it, and each
- * takes its keys; of the others it keeps the names alone. What it wrote in both is shown at once, as of any transaction over two partitions.
+ * The part of a region-log entry that concerns one partition. Both halves of a split read the entries from before it.
+ * Each half applies the effects on its own keys, and records only the dots of the others. An entry that writes to both
+ * halves becomes visible atomically, like any cross-partition transaction.
  */
 export function ownPartOf(entry: RegionEntry, at: Place, owns: (key: string) => boolean): RegionEntry {
   const effects = entry.effects.filter(({ key }) => owns(key));

@@ -6,10 +6,11 @@ import type { Positions, RegionOut, RegionReport } from './region-record.ts';
 import type { TakenAway } from '../values/taken-away.ts';
 
 /*
- * What the log tells of other regions. Each is a command of its own, and a method of `Regions`.
+ * The payloads of the Raft commands that change a partition's knowledge of other regions. `Regions` applies most of
+ * them.
  */
 
-/** Entries of another region's log, encoded, from number `first` on. */
+/** Consecutive encoded entries of another region's log, starting at sequence number `first`. */
 export interface LogPiece {
   readonly region: RegionId;
   readonly origin: ReplicaId;
@@ -18,8 +19,9 @@ export interface LogPiece {
 }
 
 /**
- * Another region is there, or is evicted. Of two such changes the later `changedAt` counts, in all regions; null: now.
- * `nodes` is as the region told last, in partition 0; null: as known.
+ * Adds, readmits or evicts another region. Of two such changes, the one with the later `changedAt` wins in all regions.
+ * If `changedAt` is null, the state machine assigns a new timestamp. `nodes` is the node list that the region last
+ * reported, which only partition 0 stores. Null keeps the recorded list.
  */
 export interface RegionChange {
   readonly region: RegionId;
@@ -29,13 +31,19 @@ export interface RegionChange {
   readonly changedAt: Stamp | null;
 }
 
-/** What other regions have applied; and logs to cut off before `until` because they have grown too long. */
+/**
+ * The positions that other regions have reported. `cuts` lists the logs that exceed their size limit, and are truncated
+ * below `until`.
+ */
 export interface Reports {
   readonly reports: readonly { readonly region: RegionId; readonly report: RegionReport }[];
   readonly cuts: readonly { readonly origin: ReplicaId; readonly until: number }[];
 }
 
-/** Everything that another region had applied is now merged here. Only 0.1 acts on the last three fields (see `legacy/`). */
+/**
+ * The last step of anti-entropy: the positions and causal context of another region whose values have all been merged
+ * here. Only 0.1 acts on the last three fields (see `legacy/`).
+ */
 export interface AdoptedState {
   readonly origins: readonly OriginPosition[];
   readonly context: CausalContext;
@@ -43,18 +51,23 @@ export interface AdoptedState {
   readonly collected: Stamp;
   readonly legacyFloor: Stamp;
   readonly replaces: boolean;
-  /** Those that were out there. */
+  /** The regions that the other region had evicted. */
   readonly out: readonly RegionOut[];
 }
 
-/** Values of another region to merge, read there when it had applied `positions`. */
+/**
+ * A page of another region's values for the legacy merge rule. That region had applied `positions` when it read them.
+ */
 export interface MergedValues {
   readonly region: RegionId;
   readonly positions: Positions;
   readonly values: readonly { readonly key: string; readonly value: Uint8Array }[];
 }
 
-/** Values of another region to join; null: it has no such key. They were read at `positions`, and it had seen the rest before. */
+/**
+ * A page of another region's values for causal-context merge. A null value means that the region has no such key. It
+ * read the values at `positions`, and `context`, `takenAway` and `collected` are from before that read.
+ */
 export interface JoinedValues extends Omit<MergedValues, 'values'> {
   readonly context: CausalContext;
   readonly takenAway: TakenAway;
@@ -62,13 +75,19 @@ export interface JoinedValues extends Omit<MergedValues, 'values'> {
   readonly values: readonly { readonly key: string; readonly value: Uint8Array | null }[];
 }
 
-/** Others know the own log `ended` otherwise than this region does. `at` makes the name of the next one. */
+/**
+ * Replaces this region's log `ended`, because other regions have a different version of it. The ID of the next log is
+ * derived from `at`.
+ */
 export interface NewLog {
   readonly ended: ReplicaId;
   readonly at: Stamp;
 }
 
-/** The same where the region was told: it has used no dot up to `keptDots` twice. */
+/**
+ * Like `NewLog`. The dots of the ended log up to `keptDots` are known not to have been reused, so they stay in the
+ * causal context.
+ */
 export interface NextLog extends NewLog {
   readonly keptDots: number;
 }

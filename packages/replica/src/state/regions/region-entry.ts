@@ -7,7 +7,7 @@ import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
 import { count, list, type Field } from '../record.ts';
 import { tagged } from '../tagged.ts';
 
-/** One operation on one key, with its final stamp: what takes effect in every region. */
+/** One operation on one key, with its final timestamp, as every region applies it. */
 export interface Effect {
   readonly key: string;
   readonly op: Operation;
@@ -49,12 +49,12 @@ const entryFields = tagged<EntryFields>({
 /** Precedes the tagged fields. Version 0.3 reads it as an empty `whole`, and then rejects the entry for the bytes that are left. */
 const fieldsMark = 0;
 
-/** One entry of a region log: what one command came to. Applied as a whole. */
+/** One entry of a region log: the effects of one command, which are applied atomically. */
 export interface RegionEntry {
   readonly effects: readonly Effect[];
-  /** Dots that are settled without an effect: nobody needs to wait for them. */
+  /** Dots of writes that had no effect. Other regions record them as seen, so that nothing waits for them. */
   readonly settled: readonly Dot[];
-  /** It is a part of a transaction over several partitions. */
+  /** The write set of the cross-partition transaction that this entry is a part of, if any. */
   readonly whole?: Whole | undefined;
   /** Only a finalized partition writes these, or commits an entry that has them. */
   readonly fields?: EntryFields | undefined;
@@ -64,7 +64,7 @@ export function encodeRegionEntry(entry: RegionEntry): Uint8Array {
   return writerOf(entry).finish();
 }
 
-/** Entries as they come, then all of them as {@link encodeEntryList} gives them. */
+/** Encodes entries one at a time, in the format of {@link encodeEntryList}. */
 export class EntryListWriter {
   #body: ByteWriter = new ByteWriter();
   #count = 0;
@@ -78,7 +78,7 @@ export class EntryListWriter {
     this.#count++;
   }
 
-  /** Begins anew. */
+  /** Returns the encoded list and resets the writer. */
   take(): { readonly count: number; readonly record: Uint8Array } {
     const writer = new ByteWriter(this.#body.length + 8).varint(this.#count);
     this.#body.finishInto(writer, 'raw');
@@ -103,7 +103,7 @@ function writerOf(entry: RegionEntry): ByteWriter {
   return writer;
 }
 
-/** Contents are views of `bytes`. */
+/** The byte arrays in the result are views of `bytes`. */
 export function decodeRegionEntry(bytes: Uint8Array): RegionEntry {
   const reader = new ByteReader(bytes);
   const effects = readList(reader, (r) => ({ key: r.text(), op: decodeOperation(r) }));
@@ -115,7 +115,7 @@ export function decodeRegionEntry(bytes: Uint8Array): RegionEntry {
   return { effects, settled, ...(whole && { whole }), ...(fields && { fields }) };
 }
 
-/** Entries of a log that follow each other, as links and storage carry them. */
+/** Encodes consecutive entries of a log, for links and storage. */
 export function encodeEntryList(entries: readonly Uint8Array[]): Uint8Array {
   const writer = new ByteWriter(entries.reduce((sum, { length }) => sum + length + 4, 8));
   writer.varint(entries.length);

@@ -5,33 +5,39 @@ import { count, list, record, region, replica, type Field } from '../record.ts';
 import { decodeEntryList } from './region-entry.ts';
 import type { Positions } from './region-record.ts';
 
-/** One origin's log in one region, and how much of it there is. */
+/** This partition's state of one region log. A log's ID is called its origin. */
 export interface OriginState {
   readonly region: RegionId;
-  /** Entries up to here took effect here. */
+  /** The last entry received. All entries up to it are applied, except those that `Arrivals` holds back. */
   applied: number;
-  /** Entries from here on are kept. */
+  /** The first entry that is still stored. */
   first: number;
-  /** Of the entries that are kept. */
+  /** The size of the stored entries. */
   bytes: number;
-  /** 0, or of a log that was ended: entries up to here were taken as an offer, into this region's own log. */
+  /**
+   * Legacy re-seeding: the last entry of this ended log that was accepted as an offer and copied into this region's own
+   * log, or 0.
+   */
   offered: number;
-  /** Its region was re-seeded since, and has begun another one. */
+  /** True if the log's region has since started another log. */
   ended: boolean;
   /**
-   * What its region had applied of all logs when it first reported as another one: all that is left of this one is in there. It
-   * is emptied once every region has that. null: it has not reported as another one.
+   * The positions in the first report that the log's region sent under another log, or null if there was none. They
+   * cover everything that survives of this log. The map is emptied once every region has reached them.
    */
   endedAt: Positions | null;
 }
 
-/** A log is named after the leader that founded it: drawn once, and the same on every replica. */
+/** Derives a log's ID from the leader that founded it, so that every replica computes the same ID. */
 export function originOf(region: RegionId, partition: PartitionId, founder: ReplicaId | string): ReplicaId {
   const seed = `${region}/${partition}/${founder}`;
   return replicaId((hashText(`origin ${seed}`) & 0xffff) * 0x1_0000_0000 + (hashText(`log ${seed}`) || 1));
 }
 
-/** A log of which nothing came as entries yet, or all up to `applied` otherwise. */
+/**
+ * The state of a log without stored entries. `applied` is above 0 if the effects up to there arrived by anti-entropy or
+ * re-seeding.
+ */
 export function originState(region: RegionId, applied = 0, offered = 0): OriginState {
   return { region, applied, first: applied + 1, bytes: 0, offered, ended: false, endedAt: null };
 }
@@ -42,7 +48,7 @@ export interface OriginPosition {
   /** The region that the origin belongs to. */
   readonly region: RegionId;
   readonly applied: number;
-  /** See {@link OriginState}. */
+  /** See `offered` in {@link OriginState}. */
   readonly offered: number;
 }
 
@@ -50,19 +56,21 @@ export const positionListLayout: Field<readonly OriginPosition[]> = list(
   record<OriginPosition>({ origin: replica, region, applied: count, offered: count }),
 );
 
-/** What a region has of each log, be it as entries or as offers that were made of them. */
+/**
+ * The position in each log up to which a region has the entries, either applied directly or accepted as legacy offers.
+ */
 export function takenPositions(positions: readonly OriginPosition[]): Map<ReplicaId, number> {
   return new Map(positions.map(({ origin, applied, offered }) => [origin, Math.max(applied, offered)] as const));
 }
 
 /**
- * The logs of all origins as this region applied them (docs/internals/replication.md), kept until every known region has them. One
- * record holds the entries of one batch, under the number of its first.
+ * Stores the entries of all region logs until every known region has them (docs/internals/replication.md). One record
+ * holds the entries of one batch, under the sequence number of the first.
  */
 export class RegionLog {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  /** The newest entries once more, so that passing them on reads no storage. */
+  /** A cache of each log's newest entries, so that sending them to other regions needs no storage read. */
   readonly #tails: Map<ReplicaId, Tail> = new Map();
 
   constructor(keys: StateKeys, store: StagedStore) {
@@ -70,7 +78,7 @@ export class RegionLog {
     this.#store = store;
   }
 
-  /** Appends what follows the last entry: so many entries, as `encodeEntryList` gives them. */
+  /** Appends `count` entries after the last one. `record` has the format of `encodeEntryList`. */
   append(
     origin: ReplicaId,
     state: OriginState,
@@ -82,7 +90,10 @@ export class RegionLog {
     this.#remember(origin, { first, last: first + count - 1, record });
   }
 
-  /** Entries from `from` on, at least one if there is one, else at most about `bytesMax`. The caller knows that `from` is kept. */
+  /**
+   * Reads entries starting at `from`, up to about `bytesMax`, but at least one if any exists. The caller has checked
+   * that `from` is still stored.
+   */
   read(origin: ReplicaId, from: number, bytesMax: number): Uint8Array[] {
     const found: Uint8Array[] = [];
     let bytes = 0;
@@ -99,7 +110,7 @@ export class RegionLog {
     return found;
   }
 
-  /** Forgets whole records that lie below `until`, at most `limit` of them. */
+  /** Deletes at most `limit` records whose entries are all below `until`. */
   trim(origin: ReplicaId, state: OriginState, until: number, limit: number): void {
     let previous: { key: string; bytes: number } | null = null;
     let left = limit;
@@ -110,7 +121,7 @@ export class RegionLog {
     };
     for (const { key, value } of this.#store.scan(range)) {
       const sequence = sequenceOf(key);
-      // A record goes once the next one starts at or below `until`: then all of its entries lie below.
+      // If this record starts at or below `until`, all entries of the previous record are below `until`.
       if (previous !== null) {
         this.#store.deferDelete(previous.key);
         state.bytes -= previous.bytes;
@@ -170,7 +181,7 @@ interface TailRecord {
   readonly record: Uint8Array;
 }
 
-/** Each record follows on the one before. */
+/** Consecutive records at the end of a log. */
 interface Tail {
   readonly records: TailRecord[];
   bytes: number;

@@ -6,51 +6,57 @@ import { bool, count, list, map, node, optional, record, region, replica, stamp,
 /** A position in each origin's log. */
 export type Positions = ReadonlyMap<ReplicaId, number>;
 
-/** True if `positions` are nowhere below `others`. */
+/** True if `positions` has reached `others` in every log. */
 export function covers(positions: Positions, others: Positions): boolean {
   return Array.from(others).every(([origin, sequence]) => (positions.get(origin) ?? 0) >= sequence);
 }
 
-/** What a region last said of itself, once this region has applied all that it had written by then. */
+/**
+ * A region's latest report of its progress. It is recorded only once this region has applied everything that the
+ * reporting region had written by then.
+ */
 export interface RegionReport {
-  /** Its own log, and how long it was. */
+  /** The reporting region's own log, and the number of its last entry. */
   readonly origin: ReplicaId;
   readonly head: number;
-  /** Entries of all origins that it had applied, its own included. */
+  /** The reporting region's applied position in each log, including its own. */
   readonly positions: Positions;
 }
 
-/** Another region as this partition knows it. */
+/** This partition's record of another region. */
 export interface RegionRecord {
   readonly region: RegionId;
   /** Peer addresses from configuration or from the operator. */
   readonly urls: readonly string[];
-  /** Partition 0 alone keeps these. */
+  /** The region's nodes. Only partition 0 stores them. */
   readonly nodes: RegionDirectoryEntry['nodes'];
   readonly evicted: boolean;
-  /** When it was added or evicted last, in whichever region. */
+  /** The timestamp of the latest addition, readmission or eviction, whichever region made it. */
   readonly changedAt: Stamp;
-  /** When it was evicted from this partition: nothing is kept for it, and nothing waits for it. null: it is on the list. */
+  /**
+   * The timestamp of the region's eviction from this partition, or null if it is not evicted. Log trimming and
+   * tombstone collection do not wait for an evicted region.
+   */
   readonly outSince: Stamp | null;
-  /** null: it has not told yet. */
+  /** Null until the region has reported. */
   readonly report: RegionReport | null;
 }
 
-/** A region that was evicted, and does not count again yet. */
+/** A region that was evicted and has not been readmitted. */
 export interface RegionOut {
   readonly region: RegionId;
   readonly outSince: Stamp;
 }
 
-/** No log has this name. */
+/** A placeholder that is not the ID of any log. */
 export const unknownOrigin: ReplicaId = replicaId(0);
 
-/** Which log it was, and nothing of how far it or the others had come. */
+/** Keeps only the log ID of a report, and resets its positions. */
 export function withoutPositions(report: RegionReport | null): RegionReport | null {
   return report === null ? null : { ...report, head: 0, positions: new Map() };
 }
 
-/** One encoding for equal positions. */
+/** Sorted by origin, so that equal positions have the same encoding. */
 export const positionsLayout: Field<Positions> = map(replica, count, (a, b) => a - b);
 
 export const outLayout: Field<readonly RegionOut[]> = list(record<RegionOut>({ region, outSince: stamp }));

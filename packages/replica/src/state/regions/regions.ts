@@ -21,12 +21,20 @@ import {
 import { laterPositions } from '../values/tombstones.ts';
 import type { Values } from '../values/values.ts';
 
-/** Records of a log that one command drops at most. */
+/** The maximum number of records that one command trims from a log. */
 const trimCountMax = 4_096;
-/** No log gets as far: all that there will ever be. It still fits into a storage key, with one more. */
+/** A position that no log reaches, which stands for "all entries". `positionMax + 1` still fits into a storage key. */
 const positionMax = 2 ** 47;
 
-/** What one partition knows of other regions: their logs, how far this region has applied them, and what they told. */
+/**
+ * The replicated state that one partition keeps for cross-region replication: the other regions, how far this region
+ * has applied each region log, and the positions that the others have reported. The reports decide when log entries and
+ * tombstones can be dropped.
+ *
+ * A log's ID is its *origin*, and a region is *out* while it is evicted. *Re-seeding* and *offers* belong to the legacy
+ * merge rule of 0.1, under which an evicted region offered its unreplicated writes to another region and then copied
+ * that region's state (see `legacy/commands.ts`).
+ */
 export class Regions {
   readonly arrivals: Arrivals;
   readonly own: RegionId;
@@ -45,12 +53,12 @@ export class Regions {
     this.arrivals = new Arrivals({ ...parts, isEnded });
   }
 
-  /** Entries of all origins' logs that this region has applied. */
+  /** This region's applied position in each log. */
   positions(): Map<ReplicaId, number> {
     return new Map(Array.from(this.#header.origins.keys(), (origin) => [origin, this.applied(origin)] as const));
   }
 
-  /** The same with the region of each. */
+  /** Like {@link positions}, with the region that each log belongs to. */
   list(): OriginPosition[] {
     return Array.from(this.#header.origins, ([origin, { region, offered }]) => ({
       origin,
@@ -60,35 +68,44 @@ export class Regions {
     }));
   }
 
-  /** All entries up to here took effect; of those behind, some may have (see {@link Arrivals}). */
+  /**
+   * The position up to which all entries of the log are applied. Some later entries may be applied too (see {@link
+   * Arrivals}).
+   */
   applied(origin: ReplicaId): number {
     return this.arrivals.wholeUpTo(origin, this.received(origin));
   }
 
-  /** Entries up to here are in this region's state. */
+  /** The position up to which all entries of the log are either applied or held back. */
   received(origin: ReplicaId): number {
     return this.#header.origins.get(origin)?.applied ?? 0;
   }
 
-  /** Entries of an ended log that are not wanted any more: applied, or taken as an offer. */
+  /**
+   * The position up to which this region needs no entries of the log, because it has received them or accepted them as
+   * offers.
+   */
   taken(origin: ReplicaId): number {
     const state = this.#header.origins.get(origin);
     return state === undefined ? 0 : Math.max(state.applied, state.offered);
   }
 
-  /** Those of `positions` that this region has not reached. */
+  /** The subset of `positions` that this region has not reached. */
   unreached(positions: Positions): Map<ReplicaId, number> {
     return new Map([...positions].filter(([origin, sequence]) => this.taken(origin) < sequence));
   }
 
-  /** How far some values are ahead of {@link positions}: they came by anti-entropy, or passed an entry that is held back. */
+  /**
+   * The positions that some values reflect although {@link positions} is lower. Such values came by anti-entropy, or
+   * overtook a held-back entry.
+   */
   beyondPositions(): Positions {
     const received = Array.from(this.#header.origins, ([origin, { applied }]) => [origin, applied] as const);
     const all = laterPositions(new Map(received), this.#header.ahead?.positions ?? new Map());
     return new Map([...all].filter(([origin, sequence]) => this.applied(origin) < sequence));
   }
 
-  /** A value was merged from a state that had these positions. */
+  /** Records that anti-entropy has merged a value from a region that had applied `positions`. */
   mergedFrom(positions: Positions): void {
     const header = this.#header;
     if (!isFinalized(header.clusterVersion) || this.unreached(positions).size === 0) return;
@@ -96,60 +113,72 @@ export class Regions {
     header.ahead = { positions: this.unreached(all), index: header.applied };
   }
 
-  /** Regions whose reports count: what they lack is kept. */
+  /**
+   * The regions for which log entries and tombstones are retained: those that are not evicted, or are being re-seeded.
+   */
   active(): RegionRecord[] {
     return [...this.#header.regions.values()].filter(
       ({ region, outSince }) => outSince === null || this.isSeeding(region),
     );
   }
 
-  /** Regions that were evicted and do not count again yet. */
+  /** The regions that were evicted and have not been readmitted. */
   out(): RegionOut[] {
     return Array.from(this.#header.regions.values()).flatMap(({ region, outSince }) =>
       outSince === null ? [] : [{ region, outSince }],
     );
   }
 
-  /** True for a region that is out and takes its state from here, or has taken it from another one. */
+  /** True if an evicted region is being re-seeded from this region, or has been re-seeded from another one. */
   isSeeding(region: RegionId): boolean {
     const record = this.#header.regions.get(region);
     return record !== undefined && record.outSince !== null && (record.report?.positions.size ?? 0) > 0;
   }
 
-  /** True if these positions are no lower than those of the region's report. */
+  /** True if `positions` has reached all positions in the region's recorded report. */
   isCovered(region: RegionId, positions: Positions): boolean {
     const wanted = this.#header.regions.get(region)?.report?.positions ?? new Map<ReplicaId, number>();
     return Array.from(wanted).every(([origin, sequence]) => (positions.get(origin) ?? 0) >= sequence);
   }
 
-  /** Re-seeded after an eviction: nothing of the own state stays but what was offered. */
+  /**
+   * True while a re-seeding after an eviction replaces this region's state. Only the writes that it has offered
+   * survive.
+   */
   isReplacing(): boolean {
     const { reseeding, reseededFor } = this.#header;
     return reseeding !== null && compareStamps(reseeding.outSince, reseededFor) > 0;
   }
 
-  /** Its state is not whole, or not for long: it takes no offers and gives nothing, or what it took would be replaced. */
+  /**
+   * True if this region must neither accept offers nor serve anti-entropy, because its state is incomplete or about to
+   * be replaced.
+   */
   isSilent(): boolean {
     return this.isReplacing() && this.#header.reseeding?.stage !== 'yields';
   }
 
-  /** The log that others know this region by: until it is re-seeded, the one that was ended. */
+  /** The log ID by which other regions know this region. During a re-seeding, it is still that of the ended log. */
   knownAs(): ReplicaId {
     return this.#header.reseeding?.ended ?? this.#header.origin;
   }
 
-  /** True for a region that was evicted and not re-seeded since. */
+  /** True if the region was evicted and has not been readmitted. */
   isOut(region: RegionId): boolean {
     return (this.#header.regions.get(region)?.outSince ?? null) !== null;
   }
 
-  /** Each entry from the position that the state has, and no other (I7, I10). Answers the dots that it settled. */
+  /**
+   * Applies the entries that directly follow this partition's position in the log, and ignores duplicates and entries
+   * after a gap (I7, I10). Returns the dots that the entries settled.
+   */
   applyRemote({ region, origin, first, entries }: LogPiece): readonly { dot: Dot; key: string }[] {
     const header = this.#header;
-    // Values that were replaced must not take on the context that is to be replaced: it names what they lack, as if it had been
-    // removed. Positions start over with the new state, so the entry comes again.
+    // Ignore entries during a re-seeding. Values that are already replaced must not absorb the old causal context,
+    // whose extra dots would look like removals. The positions are reset with the new state, so the entries will arrive
+    // again.
     if (header.reseeding !== null) return [];
-    // An ended log too: what one region took of it before the end, all take.
+    // Entries of an ended log are accepted too: if one region has applied them, all regions must.
     if (origin === header.origin || (region !== this.own && !header.regions.has(region))) return [];
     const state = header.origins.get(origin) ?? originState(region);
     const known = state.applied - first + 1;
@@ -167,7 +196,7 @@ export class Regions {
     return this.arrivals.takeSettled();
   }
 
-  /** True if anything changed. */
+  /** Adds, readmits or evicts a region, unless a later change is already recorded. Returns true if anything changed. */
   set({ region, urls, nodes, evicted, changedAt }: RegionChange): boolean {
     if (region === this.own) return false;
     const header = this.#header;
@@ -178,7 +207,8 @@ export class Regions {
       header.regions.set(region, { ...known, nodes });
       return true;
     }
-    // Later than that it came back, too, by which the clock has not gone on.
+    // A new change must sort after the recorded one, or other partitions and regions ignore it. The clock alone does
+    // not ensure that, because a readmission after re-seeding sets `changedAt` without advancing the clock.
     const at = changedAt ?? stampAfter(stampMax(header.clock, known?.changedAt ?? stampZero), 0, header.origin);
     header.clock = stampMax(header.clock, at);
     header.regions.set(region, {
@@ -195,6 +225,10 @@ export class Regions {
     return true;
   }
 
+  /**
+   * Records the positions that other regions have reported, and trims the log entries that all regions have or that
+   * `cuts` names.
+   */
   retain({ reports, cuts }: Reports): void {
     const { ahead } = this.#header;
     if (ahead !== undefined && this.unreached(ahead.positions).size === 0) this.#header.ahead = undefined;
@@ -215,7 +249,10 @@ export class Regions {
     this.#trim(cuts);
   }
 
-  /** All that another region had applied at some time is merged here: so are the logs that led to it. */
+  /**
+   * Completes anti-entropy. All values of another region have been merged, so this partition adopts its log positions
+   * and causal context.
+   */
   adopt({ origins, context, takenAway, collected, legacyFloor }: AdoptedState): void {
     const header = this.#header;
     if (this.isReplacing()) return;
@@ -224,7 +261,8 @@ export class Regions {
       const state = header.origins.get(origin) ?? originState(region);
       if (origin === header.origin || applied <= state.applied) continue;
       this.#values.log.clear(origin);
-      // What was taken of it stays taken: this region has reported that, and others take no state from it that has less.
+      // Keep `offered`: this region has reported that position, and other regions refuse a state that is behind its
+      // report.
       const { offered, ended, endedAt } = state;
       header.origins.set(origin, { ...originState(region, applied, offered), ended, endedAt });
       header.replicaRegions.set(origin, region);
@@ -236,7 +274,10 @@ export class Regions {
     requestComparisons(header);
   }
 
-  /** Deletes up to these stamps are forgotten where a state came from. */
+  /**
+   * Raises the highest collected timestamps to those of the region whose state was merged. That region may lack
+   * tombstones up to them.
+   */
   noteForgotten(collected: Stamp, legacyFloor: Stamp): void {
     const header = this.#header;
     header.collected = stampMax(header.collected, collected);
@@ -258,14 +299,17 @@ export class Regions {
       const outSince = known.evicted ? known.outSince : null;
       header.regions.set(known.region, { ...known, outSince, report: withoutPositions(known.report) });
     }
-    // What was offered is known by its names.
+    // Offered writes are now tracked by their dots in the causal context, so `offered` is no longer needed.
     for (const state of header.origins.values()) {
       state.ended ||= state.offered > 0;
       state.offered = 0;
     }
   }
 
-  /** The region was put back to a backup, and may have used numbers and names of its log a second time. */
+  /**
+   * Ends this region's log and starts a new one. The region was restored from a backup, and may have reused sequence
+   * numbers and dots of the old log.
+   */
   beginLog({ ended, at, keptDots }: NextLog): void {
     const header = this.#header;
     const state = header.origins.get(ended);
@@ -278,14 +322,20 @@ export class Regions {
     this.#values.own.begin(header.origin);
   }
 
-  /** Others may have other writes under the names of this writer above `kept`: that they were seen here says nothing any more. */
+  /**
+   * Removes the writer's dots above `kept` from the causal context, because other regions may have different writes
+   * under the same dots.
+   */
   #forget(writer: ReplicaId, kept = 0): void {
     const all = CausalContext.empty();
     all.addRange(writer, kept + 1, positionMax);
     this.#header.context = this.#header.context.minus(all);
   }
 
-  /** Values of other regions were dropped for a state that lacked them, and not by a delete: they come again. */
+  /**
+   * Removes the dots and logs of other regions, so that their writes arrive again. An interrupted re-seeding has
+   * dropped some of their values, which must not count as deletes.
+   */
   #forgetOthers(): void {
     const { origins, replicaRegions } = this.#header;
     this.arrivals.clear();
@@ -297,7 +347,10 @@ export class Regions {
     }
   }
 
-  /** What every region has applied, and had applied before it wrote anything that this region lacks. */
+  /**
+   * The causally stable position of each log, up to which tombstones can be collected. Every active region has applied
+   * the log that far, and this region has everything that they wrote before then.
+   */
   stable(): Positions {
     const { origins } = this.#header;
     const regions = this.active();
@@ -310,18 +363,20 @@ export class Regions {
     );
     if (goesByNames(this.#header)) {
       const known = { header: this.#header, region: this.own };
-      // Nobody waits for the rest of a log that may never come, nor for one of which nothing came.
+      // Do not wait for a log from which nothing has arrived, or for the rest of a log that was replaced or whose
+      // region is evicted.
       for (const origin of this.#values.tombstones.awaited()) if (!stable.has(origin)) stable.set(origin, positionMax);
       for (const [origin, sequence] of stable)
         if (sequence === this.applied(origin) && isGone(origin, known)) stable.set(origin, positionMax);
       return stable;
     }
-    // Any region that is out may still have entries of them, and offer these.
+    // An evicted region may still have entries of the ended logs, and offer them later.
     if (this.out().length > 0) return stable;
     for (const origin of wholeLogs(origins, stable)) stable.set(origin, positionMax);
     return stable;
   }
 
+  /** Drops the tombstones that are stable and older than `keepMs`, examining at most `limit` per log. */
   collectTombstones(keepMs: number, limit: number): void {
     this.#header.takenAway = this.#header.takenAway.without(this.#header.context);
     const stable = this.stable();
@@ -354,12 +409,15 @@ export class Regions {
     );
   }
 
-  /** The legacy rule keeps logs and legacy tombstones while a region is evicted. */
+  /** True if the legacy merge rule is in use and a region is evicted. Logs and legacy tombstones are then retained. */
   #keepsForOut(): boolean {
     return !goesByNames(this.#header) && this.out().length > 0;
   }
 
-  /** The region has begun another log since, or is out: tombstones do not wait for what is still under way of this one. */
+  /**
+   * True if the log's region has started another log or is evicted. Tombstone collection does not wait for in-flight
+   * entries of such a log.
+   */
   isEnded(origin: ReplicaId, region: RegionId): boolean {
     if (region === this.own || this.isOut(region) || this.#wasOffered(origin)) return true;
     const report = this.#header.regions.get(region)?.report ?? null;
@@ -367,8 +425,9 @@ export class Regions {
   }
 
   /**
-   * The region reports of the log that it writes now: it had the state of another one before it began that, with all that was
-   * offered of those before.
+   * Records that the region's other logs have ended, since it reports under `report.origin`. It copied another region's
+   * state before it started that log, so the report's positions cover all writes that were offered from the earlier
+   * logs.
    */
   #endOthers(region: RegionId, report: RegionReport): void {
     for (const [origin, state] of this.#header.origins) {
@@ -378,12 +437,18 @@ export class Regions {
     }
   }
 
-  /** What is to replace the state has it, too. */
+  /**
+   * Applies the held-back entries of ended logs. A re-seeding skips this, because the state that it copies includes
+   * them.
+   */
   #letInEnded(): void {
     if (!this.arrivals.isEmpty && this.#header.reseeding === null) this.arrivals.letInEnded();
   }
 
-  /** Its region begins another log before it counts again: what this one's late frames tell is of before. */
+  /**
+   * True if the log has ended or was offered. Its region starts a new log before it is readmitted, so late messages
+   * about this log are outdated.
+   */
   #wasOffered(origin: ReplicaId): boolean {
     const state = this.#header.origins.get(origin);
     return state !== undefined && (state.ended || state.offered > 0);
@@ -397,15 +462,16 @@ export class Regions {
     }
   }
 
-  /** The first entry that some region has not applied. */
+  /** The first entry that must be retained, because some region has not applied it. */
   #acknowledged(origin: ReplicaId, { applied, first }: OriginState): number {
-    // A region that is out may have evicted this one and all others, too: then this one has to offer what they wrote since.
+    // Keep all entries. An evicted region may itself have evicted this region and all others, and this region must then
+    // offer their later writes.
     if (this.#keepsForOut()) return first;
     return Math.min(applied, ...this.active().map(({ report }) => report?.positions.get(origin) ?? 0)) + 1;
   }
 }
 
-/** Positions never fall, whatever order reports come in. */
+/** Merges two reports of a region so that positions never decrease, in whatever order the reports arrive. */
 function laterOf(known: RegionReport | null, report: RegionReport): RegionReport {
   if (known === null || known.origin !== report.origin) return report;
   return { ...report, positions: laterPositions(known.positions, report.positions) };

@@ -321,7 +321,10 @@ describe('an offer of an evicted region whose clock was ahead', () => {
 });
 
 describe('the ended log of a region that was re-seeded', () => {
-  /** Entry 1 was applied, 2 and 3 are still under way; then everything older than 2 s was collected. */
+  /**
+   * Entry 1 is applied, and entries 2 and 3 are still in flight. All tombstones older than 2 s have then been
+   * collected.
+   */
   function readmitted(): Machine {
     const machine = new Machine();
     machine.remote(1, 1);
@@ -407,7 +410,8 @@ describe('what was taken as an offer', () => {
         return record !== null && visiblePart(record.value) !== null;
       });
     expect(shown()).toEqual(['k1', 'k2', 'k3']);
-    // That one has seen the first, deleted and forgotten it, and the delete of the second without the second itself.
+    // The source region has seen and deleted the first write, and collected its tombstone. It has seen the delete of
+    // the second write, but not that write.
     const context = CausalContext.of([{ replica: origin, sequence: 1 }]);
     const takenAway = TakenAway.empty();
     const observed = [{ replica: origin, sequence: 2 }];
@@ -447,7 +451,7 @@ describe('what was taken as an offer', () => {
     const values = names.map((key) => ({ key, value: null }));
     const context = CausalContext.empty();
     const takenAway = TakenAway.empty();
-    // Over there it is not known either whether registers up to 950 were deleted later.
+    // The source region does not know either whether registers with timestamps up to 950 were deleted later.
     const legacyFloor = { ...outSince, wallMs: 950 };
     machine.apply(
       { kind: 'replaceValues', positions: new Map(), context, values, legacyTombstones },
@@ -455,7 +459,8 @@ describe('what was taken as an offer', () => {
     );
     expect(names.map((key) => machine.state.read(key) !== null)).toEqual([false, true, false]);
     expect(header.context.has({ replica: origin, sequence: 1 })).toBe(true);
-    // Each went there when the state was replaced, and the two that take no effect once more.
+    // Each write entered the conflict ledger when the state was replaced, and the two without effect entered it a
+    // second time.
     expect(header.conflicts.next).toBe(5);
   });
 

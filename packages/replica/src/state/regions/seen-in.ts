@@ -1,7 +1,11 @@
 import { partitionOf, type Causality } from '@skerry/api';
 import { covers, hasKey, meant, overlaps, type Slice } from '../slice.ts';
 
-/** What a session has seen of the keys of `slice`, out of all that it saw of its root; null: it has seen the slice split. */
+/**
+ * The positions and dots of a session that apply to the hash range `slice`. Clients know only the `roots` initial
+ * partitions, so `after` covers all hash ranges of one of them. Returns null if the session has already seen `slice`
+ * split.
+ */
 export function partIn(after: Causality, slice: Slice, roots: number): Causality | null {
   const marks = [...after.positions, ...after.dots];
   if (marks.every((mark) => meant.rank(mark) === 0)) return after;
@@ -14,17 +18,22 @@ export function partIn(after: Causality, slice: Slice, roots: number): Causality
   };
 }
 
-/** True if the session has seen anything of the keys of `slice`. */
+/** True if the session has a position or dot from a hash range that overlaps `slice`. */
 export function isSeenIn({ positions, dots }: Causality, slice: Slice, roots: number): boolean {
   return [...positions, ...dots].some((mark) => overlaps(meant.slice(mark, slice.id % roots, roots), slice));
 }
 
-/** True if a position or a dot, as it is shown of the root of `key`, is of a slice that has the key. */
+/**
+ * True if a session's position or dot for the initial partition of `key` belongs to a hash range that contains the key.
+ */
 export function isOfKey(mark: { readonly sequence: number }, key: string, roots: number): boolean {
   return hasKey(meant.slice(mark, partitionOf(key, roots), roots), key);
 }
 
-/** Of all positions of the root of `key`, those of the smallest slice that has it. */
+/**
+ * Selects, from a session's positions for the initial partition of `key`, those of the smallest hash range that
+ * contains the key.
+ */
 export function positionsOfKey(positions: Causality['positions'], key: string, roots: number): Causality['positions'] {
   const own = positions.filter((position) => isOfKey(position, key, roots));
   const rank = Math.max(...own.map((position) => meant.rank(position)));

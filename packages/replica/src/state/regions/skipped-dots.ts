@@ -7,7 +7,10 @@ import type { StateHeader } from '../header.ts';
  * keeps contexts free of holes.
  */
 
-/** Terms without a committed write count too, because their leaders may have left uncommitted ones. */
+/**
+ * The number of dots to skip before the next write. Terms without a committed write count too, because their leaders
+ * may have left uncommitted ones.
+ */
 export function dotsToSkip({ term, dotTerm = term }: StateHeader): number {
   return Math.max(0, term - dotTerm) * skippedDotsMin;
 }

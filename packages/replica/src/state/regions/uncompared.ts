@@ -8,13 +8,13 @@ import type { StateHeader } from '../header.ts';
  * log entry records that, so this partition must compare its values with those of every other region (I9).
  */
 
-/** The partition may now hold a value that another region has discarded. */
+/** Requests a comparison with every other region, because the partition may hold a value that they have discarded. */
 export function requestComparisons(header: StateHeader): void {
   if (!isFinalized(header.clusterVersion) || header.regions.size === 0) return;
   header.uncompared = new Map(Array.from(header.regions.keys(), (region) => [region, header.applied]));
 }
 
-/** A request that was made after `index` remains. */
+/** Clears the request that was made at Raft index `index`. A later request remains. */
 export function endComparison(header: StateHeader, region: RegionId, index: number): void {
   if (header.uncompared?.get(region) !== index) return;
   const left = new Map([...header.uncompared].filter(([other]) => other !== region));

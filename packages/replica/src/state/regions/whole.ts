@@ -1,20 +1,23 @@
 import { compareStamps, type Stamp } from '@skerry/crdt';
 import { bool, list, record, stamp, text, type Field } from '../record.ts';
 
-/** What a transaction did to a key. */
+/** One write of a cross-partition transaction. */
 export interface Written {
   readonly key: string;
   readonly deleted: boolean;
-  /** Promised when the key was locked. What is there has this one, or a later one if another region wrote meanwhile. */
+  /**
+   * The timestamp that was reserved when the key was locked. The stored value has it, or a later one if another region
+   * wrote the key in between.
+   */
   readonly stamp: Stamp;
 }
 
 /**
- * All that a transaction over several partitions wrote. It stands in the entry that each of them puts into its region log, because other
- * regions show none of it before they have all of it.
+ * The write set of a cross-partition transaction. Each participant includes it in its region-log entry, so that other
+ * regions can hold back every part until they have all of them.
  */
 export interface Whole {
-  /** No other transaction of any region has this name. */
+  /** Identifies the transaction across all regions. */
   readonly name: string;
   readonly writes: readonly Written[];
 }
@@ -30,7 +33,10 @@ export const wholeLayout: Field<Whole> = record<Whole>({
   writes: list(record<Written>(writtenFields)),
 });
 
-/** The last field of a record: nothing stands for undefined, as in records of before. */
+/**
+ * An optional write set as the last field of a record. Undefined takes no bytes, so records from before this field
+ * remain readable.
+ */
 export const lastWhole: Field<Whole | undefined> = {
   write(w, value) {
     if (value !== undefined) wholeLayout.write(w, value);
@@ -38,7 +44,10 @@ export const lastWhole: Field<Whole | undefined> = {
   read: (r) => (r.remaining > 0 ? wholeLayout.read(r) : undefined),
 };
 
-/** True if a value of this stamp has what was written, or came after it. Writes on a lease have a replica of their own. */
+/**
+ * True if a value with the timestamp `candidate` is the transaction's write or a later one. The `replica` field is
+ * ignored, because a leased write may have a lease mark there.
+ */
 export function isAsNew(candidate: Stamp, { stamp: written }: Written): boolean {
   return compareStamps({ ...candidate, replica: written.replica }, written) >= 0;
 }

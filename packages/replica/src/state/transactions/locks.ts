@@ -1,13 +1,16 @@
 import type { Leases } from '../leases/leases.ts';
 
-/** The keys that a command works on. A key stands in one of the lists, once. */
+/** The keys that a command locks. Each key appears once, in one of the two lists. */
 export interface Touch {
   readonly writes: readonly string[];
-  /** Others may read them meanwhile. */
+  /** Keys with a shared lock, which other commands may read concurrently. */
   readonly reads: readonly string[];
 }
 
-/** Who holds keys, or waits for them: one writer, or any number of readers. */
+/**
+ * Counts the read and write locks per key that commands hold or wait for. A key admits one writer or any number of
+ * readers.
+ */
 export class Locks {
   readonly #byKey: Map<string, { writers: number; readers: number }> = new Map();
 
@@ -37,7 +40,7 @@ export class Locks {
     return (this.#byKey.get(key)?.writers ?? 0) > 0;
   }
 
-  /** True if somebody who is in here keeps out who touches these. */
+  /** True if the given locks conflict with a lock in this table. */
   keepsOut({ writes, reads }: Touch): boolean {
     return writes.some((key) => this.#byKey.has(key)) || reads.some((key) => this.isWritten(key));
   }
@@ -49,12 +52,15 @@ export class Locks {
   }
 }
 
-/** A key of this name is locked with the lease, which does no harm. */
+/** The lock name of a lease. A user key with the same name shares the lock, which is harmless. */
 export function lockOfLease(lease: string): string {
   return `lease ${lease}`;
 }
 
-/** A lease ends with its keys. Who hangs a key on it reads it, and waits as well; so there are no more of them later. */
+/**
+ * The locks for ending a lease: the lease itself and its keys. A write that attaches a key needs a read lock on the
+ * lease and so waits too, which means that no keys are added in between.
+ */
 export function touchOfLease(leases: Pick<Leases, 'keysOf'>, lease: string): Touch {
   return { writes: [...leases.keysOf(lease), lockOfLease(lease)], reads: [] };
 }

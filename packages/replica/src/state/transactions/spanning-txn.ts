@@ -10,44 +10,54 @@ import { compareLayout, spanningOperationLayout, type SpanningOperation } from '
 import type { Whole, Written } from '../regions/whole.ts';
 
 /**
- * A transaction with keys of several partitions. Each of them prepares its part in its own log, in the rising order of their numbers;
- * then `home` decides, which is the partition of the first key: clients count, fence and resolve it there like any other write.
+ * A transaction with keys in several partitions. Each participant prepares its part in its own Raft log, in ascending
+ * order of partition numbers. Then `home`, the partition of the first key, decides. Clients number, fence and resolve
+ * the transaction there like any other write.
  */
 export interface SpanningTxn {
   readonly id: CommandId;
   readonly home: PartitionId;
-  /** A split may give its keys other places, and then it is begun anew: this tells the attempts apart. See {@link planOf}. */
+  /** Distinguishes the attempts of one transaction, which restarts if a split moves its keys. See {@link planOf}. */
   readonly plan: number;
   readonly compares: readonly Compare[];
   readonly then: readonly SpanningOperation[];
   readonly otherwise: readonly SpanningOperation[];
-  /** The partition of each of them, one list after the other. */
+  /** The partition of each item of `compares`, `then` and `otherwise`, concatenated in that order. */
   readonly places: readonly PartitionId[];
-  /** Of the values that a branch reads. A limit of the node that was asked; in here, it is the same for all. */
+  /**
+   * The limit on the size of the values that a branch reads. It is the receiving node's setting, carried here so that
+   * all replicas use the same one.
+   */
   readonly readBytesMax: number;
 }
 
-/** What names one for ever: clients count their writes in each partition. */
+/** Identifies an attempt permanently. It includes `home`, because clients number their writes per partition. */
 export type SpanningName = Pick<SpanningTxn, 'id' | 'home' | 'plan'>;
 
-/** What one partition says of its part, whose keys it holds from then on. */
+/**
+ * A participant's vote, after which it holds its locks until the decision. `holds` is true if the participant's
+ * comparisons succeeded.
+ */
 export interface Vote {
   readonly partition: PartitionId;
   readonly holds: boolean;
   readonly then: BranchVote;
   readonly otherwise: BranchVote;
-  /** What it writes will have this stamp. */
+  /** The timestamp that is reserved for the participant's writes. */
   readonly stamp: Stamp;
 }
 
 interface BranchVote {
-  /** Why it could not be carried out; `MOVED`: a split has taken keys of it to another partition. */
+  /**
+   * The reason why the branch cannot be applied, or null. `MOVED` means that a split has moved some of its keys to
+   * another partition.
+   */
   readonly refusal: CommandErrorCode | 'MOVED' | null;
-  /** What its operations in this partition answer, in their order. */
+  /** The results of the branch's operations in this partition, in order. */
   readonly results: readonly TxnResult[];
 }
 
-/** Which branch is carried out; of one that is refused or given up, neither. */
+/** The branch to apply. `neither` means that the transaction was refused or aborted. */
 export const endings = ['then', 'otherwise', 'neither'] as const;
 export type Ending = (typeof endings)[number];
 
@@ -69,7 +79,9 @@ const voteLayout: Field<Vote> = record<Vote>({
   stamp,
 });
 
-/** Home and plan are one number, which is the home alone where nothing has split. */
+/**
+ * `home` and `plan` are encoded as one number, `home + plan * planUnit`, which equals `home` if no partition has split.
+ */
 const planUnit = 65_536;
 
 export const nameLayout: Field<SpanningName> = {
@@ -84,12 +96,12 @@ export const nameLayout: Field<SpanningName> = {
   },
 };
 
-/** 0 where all keys lie in roots. */
+/** A hash of the keys' partitions, or 0 if all of them are initial partitions. */
 export function planOf(places: readonly PartitionId[], roots: number): number {
   return places.every((place) => place < roots) ? 0 : 1 + hashText(places.join());
 }
 
-/** What goes from participant to participant, and gathers their votes. */
+/** The message that travels from one participant to the next and collects their votes. */
 export interface Preparation {
   readonly txn: SpanningTxn;
   readonly votes: readonly Vote[];
@@ -114,12 +126,12 @@ export const preparationFields: Fields<Preparation> = {
   votes: list(voteLayout),
 };
 
-/** The partitions that it has keys in, in the order in which they prepare. */
+/** The partitions in which the transaction has keys, in the order in which they prepare. */
 export function participantsOf({ places }: Pick<SpanningTxn, 'places'>): PartitionId[] {
   return [...new Set(places)].sort((a, b) => a - b);
 }
 
-/** What of it lies in one partition. */
+/** The comparisons and operations of the transaction that belong to partition `at`. */
 export function partOf(
   { compares, then, otherwise, places }: SpanningTxn,
   at: PartitionId,
@@ -132,7 +144,10 @@ export function partOf(
   };
 }
 
-/** The keys of one partition, and the leases that its keys are to hang on, which may not end before. */
+/**
+ * The locks for one partition's part: its keys, and a read lock on each lease that it attaches keys to, so that the
+ * lease cannot end first.
+ */
 export function touchOfTxn(part: Pick<SpanningTxn, 'compares' | 'then' | 'otherwise'>): Touch {
   const operations = [...part.then, ...part.otherwise];
   const writes = new Set(operations.flatMap(({ kind, key }) => (kind === 'get' ? [] : [key])));
@@ -145,7 +160,7 @@ export function touchOfTxn(part: Pick<SpanningTxn, 'compares' | 'then' | 'otherw
   return { writes: [...writes], reads: [...reads] };
 }
 
-/** What the operations of the branch answer, put together from all votes. */
+/** Assembles the results of a branch from all votes, in the order of its operations. */
 export function resultsOf(
   { compares, then, otherwise, places }: SpanningTxn,
   votes: readonly Vote[],
@@ -157,7 +172,9 @@ export function resultsOf(
   return places.slice(first, first + length).flatMap((place) => left.get(place)?.next().value ?? []);
 }
 
-/** What other regions have to see as one; undefined: it writes keys of one partition at most. */
+/**
+ * The write set that other regions must apply atomically, or undefined if the branch writes to at most one partition.
+ */
 export function wholeOf(txn: SpanningTxn, votes: readonly Vote[], branch: 'then' | 'otherwise'): Whole | undefined {
   const { compares, then, places } = txn;
   const first = compares.length + (branch === 'then' ? 0 : then.length);
@@ -179,14 +196,17 @@ export function textOfName({ id, home, plan }: SpanningName): string {
 }
 
 /**
- * Its id in the log and the sessions of a partition. Where that is not its home, the client counts other writes with the same numbers. Born
- * when the client was, so that it is forgotten with it.
+ * The transaction's command ID in partition `at`. Outside the home partition the client uses the same sequence numbers
+ * for other writes, so the ID there is {@link attemptId}.
  */
 export function idAt(name: SpanningName, at: PartitionId): CommandId {
   return at === name.home ? name.id : attemptId(name);
 }
 
-/** Under this id a partition notes that the attempt has ended. */
+/**
+ * The ID under which a partition records that the attempt has ended. Its derived client ID keeps the real client's
+ * creation time, so that both sessions expire together.
+ */
 export function attemptId({ id, home, plan }: SpanningName): CommandId {
   const own = hex(hashText(`${id.client} of ${home + plan * planUnit}`), 8);
   const { sequence, answeredBelow } = id;

@@ -16,29 +16,35 @@ import {
 } from './spanning-txn.ts';
 import { lastWhole, type Whole } from '../regions/whole.ts';
 
-/** A part that holds its keys until the transaction has ended. */
+/** This partition's prepared part of a transaction, which holds its locks until the transaction ends. */
 export interface Prepared {
-  /** What goes to the next partition, this one's vote included. */
+  /** The message for the next participant, including this partition's vote. */
   readonly preparation: Preparation;
   readonly touch: Touch;
 }
 
-/** How a transaction ended whose home this is, and which partitions have not said that they know. */
+/**
+ * The outcome of a transaction, stored in its home partition. `left` lists the participants that have not confirmed it
+ * yet.
+ */
 export interface Decision {
   readonly name: SpanningName;
   readonly end: Ending;
   readonly left: readonly PartitionId[];
-  /** Where there are other regions: what it wrote. */
+  /** The write set, if other regions must apply the transaction atomically. */
   readonly whole?: Whole | undefined;
 }
 
-/** A command that needs a key which is held, or for which others wait already. */
+/** A command that waits for a key that is locked, or that earlier commands are waiting for. */
 export interface Waiting {
-  /** A second copy of it need not wait as well. */
+  /** Identifies the command, so that a duplicate is not queued too. */
   readonly name: string;
   readonly command: Uint8Array;
   readonly touch: Touch;
-  /** By which the leader spoke for it; see `lease-marks.ts`. */
+  /**
+   * The `replica` field for the command's timestamps: the ID of the leader that proposed it, or a lease mark (see
+   * `legacy/lease-mark.ts`).
+   */
   readonly speaker: ReplicaId;
 }
 
@@ -55,15 +61,18 @@ export const decisionLayout: Field<Decision> = record<Decision>({
 });
 export const waitingLayout: Field<Waiting> = record<Waiting>({ name: text, command: bytes, touch, speaker: replica });
 
-/** What one partition knows of transactions over several partitions: parts that are prepared, who waits for them, what was decided. */
+/**
+ * One partition's replicated state of cross-partition transactions: the prepared parts with their locks, the commands
+ * that wait for those locks, and the unconfirmed decisions.
+ */
 export class Spanning {
-  /** By {@link textOfName}. */
+  /** Both maps are keyed by {@link textOfName}. */
   readonly prepared: Map<string, Prepared> = new Map();
   readonly decisions: Map<string, Decision> = new Map();
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #held: Locks = new Locks();
-  /** In order of their numbers. */
+  /** The waiting commands in arrival order. */
   #waiting: { readonly number: number; readonly one: Waiting }[] = [];
   readonly #waitingNames: Set<string> = new Set();
   #waitedFor: Locks = new Locks();
@@ -78,22 +87,22 @@ export class Spanning {
     for (const { rest, value } of this.#stored('u', waitingLayout)) this.#enqueue(Number.parseInt(rest, 16), value);
   }
 
-  /** Nobody holds anything: no command has to be looked at. */
+  /** True if no lock is held or awaited, so that commands need no conflict check. */
   get isIdle(): boolean {
     return this.#held.isEmpty && this.#waiting.length === 0;
   }
 
-  /** Nothing has to be said to other partitions. */
+  /** True if there is nothing to send to other partitions. */
   get isSettled(): boolean {
     return this.prepared.size === 0 && this.decisions.size === 0;
   }
 
-  /** Keys were released since those that wait were looked at. */
+  /** True if locks were released since the last call of {@link ready}. */
   get hasReleased(): boolean {
     return this.#hasReleased;
   }
 
-  /** Counts what was prepared, released and decided. */
+  /** A counter that rises with each prepare, release and decision. */
   get changes(): number {
     return this.#changes;
   }
@@ -102,12 +111,12 @@ export class Spanning {
     return this.#held.keepsOut(wanted) || this.#waitedFor.keepsOut(wanted);
   }
 
-  /** The keys that are held or waited for. A write of any of them is kept out. */
+  /** The keys that are locked or waited for. A write to any of them must wait. */
   lockedKeys(): string[] {
     return [...this.#held.keys(), ...this.#waitedFor.keys()];
   }
 
-  /** The transactions that may be about to change a key that `isMeant`. */
+  /** The names of the prepared transactions that may write a key for which `isMeant` is true. */
   writersOf(isMeant: (key: string) => boolean): string[] {
     return Array.from(this.prepared).flatMap(
       ([
@@ -135,7 +144,7 @@ export class Spanning {
     this.#changes++;
   }
 
-  /** Until `left` is empty. */
+  /** Stores a decision, or deletes it once `left` is empty. */
   decide(decision: Decision): void {
     this.#changes++;
     const text = textOfName(decision.name);
@@ -152,7 +161,10 @@ export class Spanning {
     this.#store.defer(this.#key('u', hex(number, 12)), encode(waitingLayout, one));
   }
 
-  /** Those that nobody keeps out any more, in their order. Each is carried out before the next one is asked for. */
+  /**
+   * Dequeues the commands that are no longer blocked, in order. The caller must apply each one before it takes the
+   * next.
+   */
   *ready(): Generator<Waiting, void, undefined> {
     this.#hasReleased = false;
     const all = this.#waiting;

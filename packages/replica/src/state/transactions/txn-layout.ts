@@ -40,7 +40,10 @@ const operations: Alternatives<TxnOperation> = {
 
 export const operationLayout: Field<TxnOperation> = union<TxnOperation>('operation', operations);
 
-/** Shows what the transaction `name` of another region wrote of a key. Only regions themselves say this, and only if all of it is here. */
+/**
+ * Makes a held-back write of another region's transaction `name` visible. Only nodes issue this operation, never
+ * clients, and it takes effect only if all parts have arrived.
+ */
 export interface LetIn extends Written {
   readonly kind: 'letIn';
   readonly name: string;
@@ -55,7 +58,7 @@ export const spanningOperationLayout: Field<SpanningOperation> = union<SpanningO
   letIn: [3, { ...writtenFields, name: text, isLate: bool }],
 });
 
-/** True for a version as answers carry it. */
+/** True if the string is a valid version, as responses carry it. */
 export function isVersion(candidate: string): boolean {
   return stampFromText(candidate) !== null;
 }

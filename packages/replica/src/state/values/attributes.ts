@@ -5,8 +5,8 @@ import type { Field } from '../record.ts';
 import { flag, tagged } from '../tagged.ts';
 
 /**
- * What a finalized partition keeps about the write that a register holds. Attributes replicate with the value, in region logs and
- * anti-entropy, but are not part of its digest.
+ * The metadata that a finalized partition keeps about the write that a register holds. Attributes replicate with the
+ * value, in region logs and anti-entropy, but are not part of its digest.
  */
 export interface Attributes {
   readonly note?: Note | undefined;
@@ -21,13 +21,13 @@ export interface AttributedValue {
   readonly attributes?: Attributes | undefined;
 }
 
-/** The write that the value's register holds; null for a tombstone and for other types. */
+/** The dot of the write that the value's register holds; null for a tombstone and for other types. */
 export function registerDot(value: Value): Dot | null {
   const register = partOf(value, 'register');
   return register === null || register.value === null ? null : register.dot;
 }
 
-/** The attributes of a write, if `value` holds its register. */
+/** The attributes of a write, or undefined unless the register in `value` holds that write. */
 export function attributesOfWrite(
   value: Value,
   { dot, note, isLeased }: { readonly dot: Dot; readonly note: Note | null; readonly isLeased: boolean },
@@ -53,7 +53,7 @@ export function encodeExchanged({ value, attributes }: AttributedValue): Uint8Ar
   return writer.finish();
 }
 
-/** The contents are copies. */
+/** The result shares no memory with `bytes`. */
 export function decodeExchanged(bytes: Uint8Array): AttributedValue {
   const reader = new ByteReader(bytes.slice());
   const value = decodeValue(reader);

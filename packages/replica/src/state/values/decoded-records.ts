@@ -1,7 +1,7 @@
 import { valueWeight } from '@skerry/crdt';
 import type { KeyRecord } from './key-record.ts';
 
-/** Writes that the kept values are made of, all together; each takes some 300 bytes of memory. */
+/** The limit on the total number of writes that the cached values consist of. Each takes about 300 bytes of memory. */
 const weightMax = 65_536;
 
 interface Kept {
@@ -10,11 +10,12 @@ interface Kept {
 }
 
 /**
- * The records that were used last, decoded, of values that consist of many writes: one more element of a set costs one element
- * then, and not the set. What is large by itself is kept as well, alone, or each write to it would decode it.
+ * An LRU cache of decoded records whose values consist of many writes, so that adding an element to a set does not
+ * decode the entire set. A value that exceeds the limit by itself stays as the only entry, because each write to it
+ * would otherwise decode it.
  */
 export class DecodedRecords {
-  /** The one that was used last comes last. */
+  /** In order of use, with the most recent last. */
   readonly #byKey: Map<string, Kept> = new Map();
   #weight = 0;
 
@@ -48,7 +49,7 @@ export class DecodedRecords {
     this.#weight -= found.weight;
   }
 
-  /** An empty map would hash the key all the same. */
+  /** Skips the lookup in an empty map, which would still hash the key. */
   #find(key: string): Kept | undefined {
     return this.#byKey.size === 0 ? undefined : this.#byKey.get(key);
   }

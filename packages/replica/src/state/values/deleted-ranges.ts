@@ -5,7 +5,7 @@ import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from './key-record.ts'
 
 /** Fewer tombstones in a row are cheaper to read than to skip. */
 const tombstonesMin = 32;
-/** Beyond this, the range that was used least recently is forgotten. */
+/** Beyond this number of ranges, the least recently used one is dropped. */
 const rangesMax = 1_024;
 
 /** Every record with from <= storage key < to is a tombstone. */
@@ -16,8 +16,8 @@ interface Range {
 }
 
 /**
- * A key's record that is decoded only if the reader has time for it. With `isBorrowed`, its values are not copied, and their bytes must not
- * be read after the scan has moved on.
+ * A key's record that is decoded on demand. With `isBorrowed`, its values are not copied, and their bytes must not be
+ * read after the scan has advanced.
  */
 export interface ScannedRecord extends StorageRecord {
   readonly decode: (isBorrowed?: boolean) => Value;

@@ -4,30 +4,34 @@ import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 
 export const bucketCount = 4_096;
-/** Few buckets to a page: where little was written, little is saved. */
+/** Pages are small, so that few bytes are saved when few keys were written. */
 const pageCount = 256;
 const pageBuckets = bucketCount / pageCount;
-/** Of pages on their way to the disk. */
+/** Provides the buffers of the pages that are being saved. */
 const slab = new Slab();
 
-/** The bucket of a key. Partitions take the hash modulo their count; these are its high bits. */
+/**
+ * The bucket of a key. It uses the high bits of a remixed hash, because the hash modulo the partition count already
+ * selects the partition.
+ */
 export function bucketOf(key: string): number {
   return (Math.imul(hashText(key), 0x9e37_79b1) >>> 20) % bucketCount;
 }
 
 /**
- * Sums of the digests of all values by bucket of keys, kept along with the state: equal contents have equal sums, in
- * whatever order they came about. Two levels: the sum of all, and the buckets (docs/internals/replication.md).
+ * The digests that anti-entropy compares (docs/internals/replication.md), stored with the state. A bucket's digest is
+ * the sum of the digests of its values, so it does not depend on the order of writes. The root digest is the sum of all
+ * buckets.
  */
 export class Digests {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  /** High and low halves, bucket by bucket. */
+  /** The high and low 32 bits of each bucket's digest. */
   readonly #sums: Uint32Array = new Uint32Array(bucketCount * 2);
   readonly #dirty: Set<number> = new Set();
-  /** Of the pages in storage: under load most are saved each time. */
+  /** Caches the storage keys of the pages, because under load most pages are written in every save. */
   readonly #names: string[] = [];
-  /** How the digest of one key changes: the high and the low half. */
+  /** A scratch buffer for the change in one key's digest: the high and the low 32 bits. */
   readonly #change: Uint32Array = new Uint32Array(2);
   readonly #add = addDigest(this.#change, 1);
   readonly #subtract = addDigest(this.#change, -1);
@@ -61,7 +65,7 @@ export class Digests {
     const low = this.#change[1];
     if (high === 0 && low === 0) return;
     const bucket = bucketOf(key);
-    // Stores modulo 2^32.
+    // The array stores the results modulo 2^32.
     this.#sums[bucket * 2] = (this.#sums[bucket * 2] as number) + high;
     this.#sums[bucket * 2 + 1] = (this.#sums[bucket * 2 + 1] as number) + low;
     this.#rootHigh = (this.#rootHigh + high) >>> 0;
@@ -69,7 +73,7 @@ export class Digests {
     this.#dirty.add(Math.floor(bucket / pageBuckets));
   }
 
-  /** The values that `part` sums up have gone. */
+  /** Removes the contribution of the values that `part` covers, which have left this partition. */
   subtract(part: Digests): void {
     part.#sums.forEach((half, at) => {
       if (half === 0) return;
@@ -80,14 +84,14 @@ export class Digests {
     this.#rootLow = (this.#rootLow - part.#rootLow) >>> 0;
   }
 
-  /** All sums, as {@link differing} takes them. */
+  /** Encodes the digests of all buckets, for {@link differing}. */
   encode(): Uint8Array {
     const writer = new ByteWriter(bucketCount * 8);
     for (const half of this.#sums) writer.u32(half);
     return writer.finish();
   }
 
-  /** Buckets whose sums differ from those in `other`; null: not an encoding of sums. */
+  /** The buckets whose digests differ from those in `other`, or null if `other` is not a valid encoding. */
   differing(other: Uint8Array): number[] | null {
     if (other.length !== bucketCount * 8) return null;
     const reader = new ByteReader(other);
@@ -100,7 +104,7 @@ export class Digests {
     return buckets;
   }
 
-  /** `isNew`: nothing is stored yet, so a page without sums need not be. */
+  /** Stages the changed pages in the store. With `isNew`, nothing is stored yet, so pages of only zeros are skipped. */
   save({ isNew }: { readonly isNew: boolean } = { isNew: false }): void {
     for (const page of this.#dirty) {
       if (

@@ -18,7 +18,7 @@ const reading = {
   valueBytesMax: 512 * 1_024,
 };
 
-/** Counts what the state machine writes of the value, and how often. */
+/** Counts how often the state machine stores the value. */
 class Counting extends StagedStore {
   encodings = 0;
 
@@ -73,7 +73,7 @@ describe('a change of a value that consists of many', () => {
     apply(Array.from({ length: 1_000 }, (_, i) => requests['set']!(i)));
     const before = store.deferredBytes;
     apply([requests['set']!(1_000)]);
-    // The set has some 20 KB by now.
+    // The set is about 20 KB at this point.
     expect(store.deferredBytes - before).toBeLessThan(1_000);
   });
 

@@ -25,11 +25,14 @@ import { sameParts, sameRegister } from './same.ts';
 import { laterPositions } from './tombstones.ts';
 import { decodeExchanged, keptAttributes, type AttributedValue } from './attributes.ts';
 
-/* Values that come with the state of another region. */
+/* The parts of the state machine that are needed to merge the values that anti-entropy fetches from another region. */
 
 type State = Pick<Machine, 'header' | 'values' | 'regions' | 'owns'>;
 
-/** Either side may have forgotten deletes that the other one never heard of. */
+/**
+ * Merges a page of another region's values by causal context. Either side may have collected tombstones that the other
+ * side never received.
+ */
 export function join(machine: State, given: JoinedValues): void {
   const { header, values, owns } = machine;
   const seenHere = header.takenAway.seenWith(header.context);
@@ -47,9 +50,11 @@ export function join(machine: State, given: JoinedValues): void {
     const register = partOf(current?.value ?? null, 'register');
     const next = partOf(joined.state, 'register');
     if (register !== null && (next === null || compareStamps(next.stamp, register.stamp) < 0)) {
-      // Nothing later takes its place, and the exchange may break off before the other region's names are taken on.
+      // No later write replaces the register, so record it as collected now. Anti-entropy may be interrupted before
+      // this partition adopts the other region's causal context.
       header.collected = stampMax(header.collected, register.stamp);
-      // Written under a log that this region has left: it may have been put back, and the other one has another write of that name.
+      // The register comes from an earlier log of this region. After a restore, the other region may have a different
+      // write under the same dot, so record the loss in the conflict ledger.
       const { replica } = register.dot;
       if (replica !== header.origin && header.origins.get(replica)?.region === machine.regions.own) {
         const loss = {
@@ -90,14 +95,18 @@ function withoutStaleEffects(
   };
 }
 
-/** Each side has applied every delete that the other one has forgotten. */
+/**
+ * Merges a page of another region's values by the legacy rule, which requires that each side has applied every delete
+ * whose tombstone the other side has collected.
+ */
 export function merge(machine: State, given: MergedValues): void {
   const { header, values, owns } = machine;
   for (const { key, value: bytes } of given.values) {
     if (!owns(key)) continue;
     const current = values.read(key);
     const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
-    // A region that is restored may have deleted what nobody else hears of: it takes that anew, or they would stay apart.
+    // A restored region may have made deletes that no other region will receive. It accepts those values again, because
+    // the regions would otherwise never converge.
     const theirs = decodeExchanged(bytes);
     const incoming = header.reseeding === null ? withoutSeen(theirs.value, known) : theirs.value;
     const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
@@ -120,7 +129,7 @@ function take(
   if (state === null) {
     if (current === null) return;
     regions.mergedFrom(positions);
-    // The stamp of its delete is forgotten: the lowest that it can have had.
+    // The delete's timestamp was collected with its tombstone, so use the lowest one that it can have had.
     return values.remove(key, current, stampAfter(valueStamp(current.value), 0, replicaId(0)));
   }
   values.losers.record(discarded, { key, value: state, region, own: false });
@@ -135,7 +144,7 @@ function take(
   values.put(key, { value: state, lease, given: null, lockIndex, attributes }, current);
   values.history.note = null;
   if (!isTombstone(state)) return values.react(key, state);
-  // What was taken away here before is in it, too.
+  // The tombstone also covers earlier local removals, so it waits for this region's positions too.
   values.tombstones.addExchanged(key, state, {
     positions: laterPositions(positions, values.own.positions()),
     number: ++header.exchangedTombstones,

@@ -45,7 +45,7 @@ export class FeedPurges {
     for (const { key, stamp: written } of changes) if (this.hides(key, written)) this.add(key, written);
   }
 
-  /** The feed has lost the entries up to and including `index`. */
+  /** Call when the feed has dropped the entries up to and including `index`. */
   trim(index: number): void {
     const { keys, store } = this.#parts;
     for (const [key, purge] of this.#byKey) {

@@ -2,23 +2,26 @@ import { assert, ByteReader, ByteWriter, DecodeError, equalBytes } from '@skerry
 import { compareStamps, decodeStamp, encodeStamp, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
 import { readList } from '../fields.ts';
 
-/** One change of a committed value; the changes of a log entry travel together. */
+/**
+ * One change of a committed value in the feed, which watches read. The changes of one Raft entry are stored and
+ * delivered together.
+ */
 export interface Change {
   readonly key: string;
   readonly stamp: Stamp;
-  /** The register's value; null: deleted, or of another type. */
+  /** The register's value, or null if the key was deleted or has another type. */
   readonly value: Uint8Array | null;
-  /** Of another type than the register: who is told reads the value as it is by then. */
+  /** True if the value is not a register. A watcher then reads the key's current value on delivery. */
   readonly typed: boolean;
 }
 
-/** A change while its entry is applied. */
+/** A change in the form that it has while its Raft entry is being applied. */
 export interface AppliedChange extends Change {
-  /** What the key held until then; the feed does not store it. */
+  /** The key's previous value, which the feed does not store. */
   readonly before: Value | null;
 }
 
-/** `key` has `value` now. */
+/** Describes the change of `key` from `before` to `value`. */
 export function changeTo(key: string, value: Value, before: Value | null): AppliedChange {
   const shown = visiblePart(value);
   const typed = shown !== null && shown.type !== 'register';
@@ -26,8 +29,9 @@ export function changeTo(key: string, value: Value, before: Value | null): Appli
 }
 
 /**
- * False if readers see the same value and version as before. A merge can rewrite a tombstone or what a register hides, and another
- * region can bring back a tombstone that this one has collected. `collected` is the latest timestamp of a collected tombstone.
+ * False if readers see the same value and version as before. A merge can rewrite a tombstone or hidden parts of a
+ * value, and another region can resend a tombstone that this one has collected. `collected` is the latest timestamp of
+ * a collected tombstone.
  */
 export function isVisible({ stamp, typed, value, before }: AppliedChange, collected: Stamp): boolean {
   if (typed) return true;
@@ -38,17 +42,17 @@ export function isVisible({ stamp, typed, value, before }: AppliedChange, collec
   return shown.type !== 'register' || shown.value === null || value === null || !equalBytes(shown.value, value);
 }
 
-/** How a value is stored: not at all, as it is, or as the place in the log entry where it stands already. */
+/** How a change stores its value: not at all, inline, or as an offset and length in the Raft entry that contains it. */
 const kinds = { none: 0, inline: 1, inEntry: 2 } as const;
 
-/** A change as stored: its value may stand in the log entry that made it. */
+/** A stored change, whose value may be a reference into the Raft entry that made it. */
 export type StoredChange = Omit<Change, 'value'> & {
   readonly value: Uint8Array | null | { readonly start: number; readonly length: number };
 };
 
 /**
- * `entry`: the data of the log entry that made the changes. Values that are views of it are not stored again: the log keeps
- * an entry as long as the feed keeps its changes.
+ * `entry` is the data of the Raft entry that made the changes. Values that are views of it are stored as references,
+ * because the Raft log keeps an entry as long as the feed keeps its changes.
  */
 export function encodeChanges(changes: readonly Change[], entry: Uint8Array | null): Uint8Array {
   const writer = new ByteWriter(48 * changes.length);
@@ -78,7 +82,7 @@ export function decodeChanges(bytes: Uint8Array): StoredChange[] {
   }));
 }
 
-/** With its value, which is a view of `entry` if it stands there. */
+/** Returns the change with its value. A referenced value becomes a view of `entry`. */
 export function resolveChange({ value, ...change }: StoredChange, entry: () => Uint8Array): Change {
   if (value === null || value instanceof Uint8Array) return { ...change, value };
   const data = entry();
