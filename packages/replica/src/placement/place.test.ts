@@ -14,7 +14,7 @@ function loads(places: readonly (readonly NodeId[])[]): Map<NodeId, number> {
   return found;
 }
 
-/** Copies that are in `after` and were not in `before`: to `newcomer`, and between the others. */
+/** Counts the replicas that are in `after` but not in `before`: first on `newcomer`, then on all other nodes. */
 function moved(before: readonly NodeId[][], after: readonly NodeId[][], newcomer: NodeId): [number, number] {
   const gained = after.flatMap((holders, partition) => holders.filter((node) => !before[partition]?.includes(node)));
   const toNewcomer = gained.filter((node) => node === newcomer).length;

@@ -1,29 +1,33 @@
 import { assert, compareText, hashText, type NodeId } from '@skerry/base';
 
-/** Who can hold partitions. */
+/** A node that can host replicas. */
 export interface PlaceMember {
   readonly node: NodeId;
-  /** What fails together, such as a rack. Copies of a partition go to different ones, as far as there are enough. */
+  /** The failure domain, such as a rack. Replicas of a partition go to different zones if there are enough. */
   readonly zone: string;
-  /** How much it takes beside the others; 1 is usual. More than 0. */
+  /** The member's capacity relative to the others. It is greater than 0, and 1 by default. */
   readonly weight: number;
 }
 
-/** More of them spread a member more evenly, and make the ring longer. */
+/** Virtual nodes per member of weight 1. More points spread the load more evenly, but make the ring larger. */
 const pointsPerMember = 128;
-/** No member gets more than this times its fair share, as far as whole partitions allow. */
+/** No member gets more than this multiple of its fair share, unless rounding to a partition requires it. */
 const loadMax = 1.25;
 
+/** A virtual node: its position on the ring, and an index into the sorted members. */
 interface Point {
   readonly at: number;
   readonly member: number;
 }
 
 /**
- * The holders of each partition, `copies` of them or all members where there are fewer: consistent hashing with bounded loads
- * (Mirrokni, Thorup and Zadimoghaddam 2016). Members and partitions lie on a ring, and a partition goes to the members that follow
- * it clockwise, those of other zones first, past those that are full. Everybody who knows the members knows the places, in whatever
- * order it was told of them.
+ * Returns the nodes that host each partition: `copies` of them (the replication factor), or all members if there are
+ * fewer.
+ *
+ * This is consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam 2016). Members and partitions lie
+ * on a ring. A partition goes to the members that follow it clockwise, preferring different zones and skipping full
+ * members. The result does not depend on the order of `members`, so all nodes with the same member list compute the
+ * same placement.
  */
 export function place(members: readonly PlaceMember[], partitionCount: number, copies: number): NodeId[][] {
   const sorted = [...members].sort((a, b) => compareText(a.node, b.node));
@@ -47,7 +51,8 @@ export function place(members: readonly PlaceMember[], partitionCount: number, c
     const isApart = (member: number): boolean => chosen.every((one) => zoneOf[one] !== zoneOf[member]);
     take((member) => hasRoom(member) && isApart(member));
     take(hasRoom);
-    // Those with room have it already: another one hands a partition on to them.
+    // All members with spare capacity already host this partition, so a full member moves another partition to one of
+    // them.
     take((member) => hasRoom(member) || makeRoom(member, places, roomOf));
     take(() => true);
     places.push(chosen);
@@ -55,7 +60,7 @@ export function place(members: readonly PlaceMember[], partitionCount: number, c
   return places.map((chosen) => chosen.map((member) => (sorted[member] as PlaceMember).node).sort(compareText));
 }
 
-/** By partition: all members in the order in which they follow it on the ring. */
+/** Returns, for each partition, all members in the order in which they follow it on the ring. */
 export function ringOrders(members: readonly PlaceMember[], partitionCount: number): NodeId[][] {
   const sorted = [...members].sort((a, b) => compareText(a.node, b.node));
   const ring = ringOf(sorted);
@@ -72,7 +77,10 @@ function positionOf(partition: number): number {
   return hashText(`partition ${partition}`);
 }
 
-/** Hands one of the member's partitions on to somebody with room who does not have it. False: there is none. */
+/**
+ * Moves one of the member's partitions to a member that has spare capacity and does not host it. Returns false if none
+ * can move.
+ */
 function makeRoom(member: number, places: readonly number[][], roomOf: number[]): boolean {
   for (const holders of places) {
     const at = holders.indexOf(member);
@@ -96,7 +104,7 @@ function ringOf(members: readonly PlaceMember[]): Point[] {
   return ring.sort((a, b) => a.at - b.at || a.member - b.member);
 }
 
-/** How many copies each member may take. */
+/** Returns the maximum number of replicas for each member, given `copies` replicas in total. */
 function roomsOf(members: readonly PlaceMember[], copies: number): number[] {
   const weights = members.reduce((sum, { weight }) => sum + weight, 0);
   return members.map(({ weight }) => {
@@ -105,7 +113,7 @@ function roomsOf(members: readonly PlaceMember[], copies: number): number[] {
   });
 }
 
-/** Where the ring goes on at or after `position`. */
+/** Returns the index of the first point at or after `position`, wrapping around at the end of the ring. */
 function firstAfter(ring: readonly Point[], position: number): number {
   let low = 0;
   let high = ring.length;

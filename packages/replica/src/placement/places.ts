@@ -12,33 +12,37 @@ import { fullMembers, placeMembers } from './traits.ts';
 import { numberOf, sliceOf, type Slice } from '../state/slice.ts';
 import { ringOrders, type PlaceMember } from './place.ts';
 
-/** A group as its last known leader told of it. */
+/** A Raft group's membership, as its last known leader reported it. */
 export interface KnownGroup extends GroupFacts {
   readonly leader: NodeId;
 }
 
 interface PlacesEvents {
-  /** Whoever waits for something of this partition is to go on waiting elsewhere. */
+  /** This node has stopped serving the partition. Its open requests must be routed to another node. */
   onAway(partition: PartitionId): void;
-  /** Somebody leads such a slice. */
+  /** A leader has reported a group with this hash range, which may reveal a split. */
   onHeardOf(slice: Slice): void;
-  /** Something has changed of the groups that this node leads. */
+  /** The groups that this node leads, or their terms or members, have changed. */
   onLed(groups: readonly GroupFacts[]): void;
   /** See `PartitionHost`. */
   saveState(): void;
 }
 
+/** How often the node checks which partitions it serves. */
 const lookEveryMs = 50;
-/** Leaders tell at once when something changed, and again after so long, since messages may be lost. */
+/**
+ * A leader reports its groups when they change, and repeats the report at this interval, because messages can be lost.
+ */
 const tellAgainMs = 1_000;
-/** Who has not told of a group for so long does not lead it any more. */
+/** A node that has not reported a group for this long is no longer considered its leader. */
 const silentMsMax = 3 * tellAgainMs;
 const dotsAskedMax = 4_096;
 const nobody: ReadonlySet<NodeId> = new Set();
 
 /**
- * Which partitions are here, and who has the others. The region's table says where they are to be; what is so, the leaders of the
- * groups tell. Without a table, everything is here or on its way.
+ * Tracks which partitions this node serves, and which nodes host the others. The region's placement table gives the
+ * desired placement, and the leader of each Raft group reports the actual one. Without a table, every node hosts every
+ * partition or is about to receive it.
  */
 export class Places {
   readonly #turn: Turn;
@@ -49,13 +53,18 @@ export class Places {
   /** Their order on the ring, by partition. It is computed on first use after a change. */
   #ringOrders: readonly (readonly NodeId[])[] = [];
   #table: PlacementTable | null = null;
+  /** The latest report from the leader of each partition, which arrived at `toldMs`. */
   readonly #told: Map<PartitionId, KnownGroup & { readonly toldMs: number }> = new Map();
-  /** Nodes that were asked as holders, and have not got it: the group changed, and its leader was lost before it told. */
+  /**
+   * By partition, the supposed replicas that responded that they do not host it. This happens if the group changed and
+   * its leader failed before reporting the change.
+   */
   readonly #denied: Map<PartitionId, Set<NodeId>> = new Map();
-  /** Those of which requests go to other nodes. */
+  /** The partitions whose requests this node forwards to other nodes. */
   readonly #away: Set<PartitionId> = new Set();
   #lookedMs = Number.NEGATIVE_INFINITY;
   #toldMs = Number.NEGATIVE_INFINITY;
+  /** This node's latest report of the groups that it leads, as JSON. */
   #lastTold = '';
 
   constructor(turn: Turn, partitions: readonly Partition[], events: PlacesEvents) {
@@ -64,7 +73,7 @@ export class Places {
     this.#events = events;
   }
 
-  /** null: every member holds everything. */
+  /** The placement table, or null if every member hosts every partition. */
   get table(): PlacementTable | null {
     return this.#table;
   }
@@ -77,18 +86,25 @@ export class Places {
     this.#lookedMs = Number.NEGATIVE_INFINITY;
   }
 
+  /** True if this node does not serve the partition, or the partition does not exist. */
   isAway(partition: PartitionId): boolean {
     return this.#away.has(partition) || !this.#turn.slices.has(partition);
   }
 
-  /** False: the message has nothing to do with what this node is to the partition. */
+  /**
+   * Returns false if this node should ignore the peer message: a replica that is draining takes no new pending writes
+   * and no reads.
+   */
   isFor(partition: PartitionId, { kind }: PeerMessage): boolean {
     const isAway = this.isAway(partition);
     if (kind === 'push' || kind === 'viewAsk') return !isAway || !this.#canGetDone(partition);
     return true;
   }
 
-  /** This node is about to leave the group, and is to get done with it. Without a leader it can't, and is a keeper like others. */
+  /**
+   * True if this node still has a replica of a partition that it no longer serves, and can reach a leader to finish
+   * leaving the group. Without a leader it cannot finish, so it acts as a hint node like any other.
+   */
   #canGetDone(partition: PartitionId): boolean {
     const { connected, now } = this.#turn;
     const group = this.#told.get(partition);
@@ -96,7 +112,7 @@ export class Places {
     return isLed && this.#partitions[partition]?.isHere === true;
   }
 
-  /** There is nothing to do for it: the node has nothing of it, and is not to. */
+  /** True if the partition needs no work, because this node has no data of it and is not assigned a replica. */
   isAtRest(partition: Partition): boolean {
     const { slices, options } = this.#turn;
     if (!slices.has(partition.id)) return true;
@@ -109,17 +125,18 @@ export class Places {
     return this.#partitions.filter(({ id }) => !this.isAway(id));
   }
 
+  /** The number of partitions whose requests this node forwards. */
   get awayCount(): number {
     return this.#away.size;
   }
 
-  /** null: nobody has told of it. */
+  /** The partition's Raft group, or null if no leader has reported it. */
   groupOf(partition: PartitionId): KnownGroup | null {
     const here = this.#partitions[partition];
     return here?.isLeader === true ? this.#factsOf(here) : (this.#told.get(partition) ?? null);
   }
 
-  /** Who leads it, as far as is known here. */
+  /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null {
     const leader = this.#partitions[partition]?.leader ?? null;
     return leader === null || this.isAway(partition) ? (this.groupOf(partition)?.leader ?? leader) : leader;
@@ -132,7 +149,7 @@ export class Places {
     return this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
   }
 
-  /** As its leader says, or else as the region has written down. */
+  /** The replicas according to the leader's report or else the placement table, without the nodes in `#denied`. */
   #holdersOf(partition: PartitionId): readonly NodeId[] {
     const holders = this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
     const denied = this.#denied.get(partition);
@@ -140,8 +157,8 @@ export class Places {
   }
 
   /**
-   * The peers that keep copies of the partition's quorum-less writes: the reachable replicas, and the next members on the ring as hint
-   * nodes until there are `least`, this node included.
+   * The peers that store the partition's quorum-less writes: the reachable replicas, followed by the next members on
+   * the ring as hint nodes, until there are `least` nodes including this one.
    */
   keepersOf(partition: PartitionId, least: number): Iterable<NodeId> {
     const { options, slices, connected } = this.#turn;
@@ -153,14 +170,14 @@ export class Places {
     return [...new Set([...replicas, ...(this.#ringOrders[partition] ?? []).filter(isPeer)])].slice(0, least - 1);
   }
 
-  /** `node` says that it has not got the partition. That holds until a leader tells of it. */
+  /** Records that `node` has responded that it does not host the partition. The leader's next report clears this. */
   denied(partition: PartitionId, node: NodeId): void {
     const denied = this.#denied.get(partition);
     if (denied === undefined) this.#denied.set(partition, new Set([node]));
     else denied.add(node);
   }
 
-  /** A node that can serve the partition now, the leader rather than another one; null: none can be reached. */
+  /** A peer that can serve the partition, preferably its leader. Returns null if none is reachable. */
   holderOf(partition: PartitionId): NodeId | null {
     const group = this.groupOf(partition);
     if (group === null) return null;
@@ -170,7 +187,10 @@ export class Places {
     return canServe(group.leader) ? group.leader : (group.voters.find(canServe) ?? null);
   }
 
-  /** True if the others do without the node: it has no vote, and if it can be reached, it has let go of the data, too. */
+  /**
+   * True if the group no longer depends on the node: it is not a voter, and it is either unreachable or no longer a
+   * learner.
+   */
   isEmptied(partition: PartitionId, node: NodeId): boolean {
     const group = this.groupOf(partition);
     if (group === null || group.isChanging || group.voters.includes(node)) return false;
@@ -178,13 +198,13 @@ export class Places {
     return !group.learners.includes(node) || (node !== options.node && !connected.has(node));
   }
 
-  /** True if the group's leader says that the node is none of its members. */
+  /** True if the group's leader reports that the node is not a member. */
   isWithout(partition: PartitionId, node: NodeId): boolean {
     const group = this.groupOf(partition);
     return group !== null && !group.isChanging && ![...group.voters, ...group.learners].includes(node);
   }
 
-  /** True if another one leads than was known. */
+  /** Records the groups that `from` reports that it leads. Returns true if any partition's known leader has changed. */
   hear(from: NodeId, groups: readonly GroupFacts[]): boolean {
     let isNews = false;
     for (const told of groups) {
@@ -200,7 +220,7 @@ export class Places {
     return isNews;
   }
 
-  /** What it is told from now on, it may have missed before. */
+  /** Makes the next check repeat this node's report, because the peer that connected may have missed it. */
   peerUp(): void {
     this.#lastTold = '';
   }
@@ -213,7 +233,7 @@ export class Places {
     this.#tell();
   }
 
-  /** `half` has come of `whole`. It is where that was, until its leader tells more. */
+  /** Initializes `half`, which has split off `whole`. It has its parent's members until its own leader reports. */
   inherit(half: Partition, whole: PartitionId): void {
     const group = this.groupOf(whole);
     if (group !== null && !this.#told.has(half.id))
@@ -221,25 +241,32 @@ export class Places {
     if (!half.isHere || this.#away.has(whole)) this.#away.add(half.id);
   }
 
+  /**
+   * Decides whether this node serves the partition or forwards its requests, and advances the removal of an unwanted
+   * replica.
+   */
   #look(partition: Partition): void {
     const { id, config, isHere, membership, departure } = partition;
     const { node } = this.#turn.options;
-    // A node that the region lets go of altogether stays as it is: it will be switched off.
+    // A node that is being removed from the region keeps its replicas, because it will be shut down.
     const isMember = this.#partitions[0]?.membership.wantedAs(node) !== null;
     const isLeaving = isMember && isHere && membership.wantedAs(node) === null && !isVoter(config, node);
-    // It was made a voter before it was to go, and its log has yet to say so: the others need it, and a snapshot may take long.
+    // The leader counts this node as a voter, although the local log may not show that yet. The group needs the node,
+    // and a snapshot can take long.
     const isNeeded = this.#told.get(id)?.voters.includes(node) === true;
     if (!isLeaving || isNeeded) departure.stay();
-    // A copy that others wrote for has to be brought up to date first: whoever is to vote does so then.
+    // A replica that missed writes while requests were forwarded must catch up first. It has done so once it is a
+    // voter.
     const isOld = this.#away.has(id) && membership.wantedAs(node) === 'voter' && !isVoter(config, node);
-    // Its state has keys that requests go elsewhere for.
+    // The local state predates a split, so it has keys whose requests go to the other half.
     const isWhole = partition.slice.modulus < this.#turn.slices.of(id).modulus;
     if (isHere && !isLeaving && !isOld && !isWhole) {
       this.#away.delete(id);
       return;
     }
     if (!this.#away.has(id)) {
-      // After a restart the node has to know it: from now on others write for it, and its own copy gets old.
+      // This must survive a restart, because other nodes serve the writes from here on and the local replica becomes
+      // stale.
       if (isLeaving) this.#events.saveState();
       this.#away.add(id);
       this.#events.onAway(id);
@@ -248,7 +275,10 @@ export class Places {
     if (isLeaving && !isNeeded) partition.leave(this.leaderOf(id));
   }
 
-  /** What was taken here without a quorum, or is kept for others, goes once it is promoted. The holders know: this node has no log. */
+  /**
+   * Queries a replica for which of this node's pending writes, including hints, have been promoted and can be dropped.
+   * This node does not follow the partition's log, so it cannot see the promotions itself.
+   */
   #askSettled({ id, pending }: Partition): void {
     const holder = pending.count === 0 ? null : this.holderOf(id);
     if (holder === null) return;
@@ -261,6 +291,7 @@ export class Places {
     if (dots.length > 0) this.#turn.send(holder, { kind: 'settledAsk', partition: id, dots });
   }
 
+  /** Reports the groups that this node leads to all connected peers. */
   #tell(): void {
     const { now, connected, slices } = this.#turn;
     const led = this.#partitions.filter(({ id, isLeader }) => id !== 0 && isLeader);

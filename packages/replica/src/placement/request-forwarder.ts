@@ -17,20 +17,27 @@ import type { SubRequestServer, SubRequest } from './sub-requests.ts';
 const tryAgainMs = 25;
 /** Time for a response that was sent before the deadline to arrive. */
 export const slackMs = 250;
-/** A forwarded local read waits this long for what this node has already shown. */
+/**
+ * A forwarded local read waits this long for the replica to apply the writes that this node's clients have already
+ * seen.
+ */
 export const orderMsMax = 1_000;
-/** A quorum-less write waits this long for a replica. With less, a busy region would promote many of them twice. */
+/**
+ * A quorum-less write waits this long for a replica before this node accepts it. With a shorter wait, a busy region
+ * would promote many writes twice.
+ */
 const holderMsMax = 500;
-/** Replicas receive a node's pending writes in order, so a read names only the latest ones. */
+/** Replicas receive a node's pending writes in order, so a read lists the dots of only this many latest writes. */
 const dotsMax = 32;
 
-/** A node that responds with one of these codes has done nothing. */
+/** A node that responds with one of these codes has not executed the request. */
 const refusals: ReadonlySet<string> = new Set(['OVERLOADED', 'STORAGE_FULL', 'PENDING_FULL']);
 
 export interface RequestForwarderParts extends HandoffParts, Pick<SubRequestServer, 'seen'> {
   readonly places: Places;
 }
 
+/** A request that is being forwarded. All of its attempts share `progress`. */
 interface Call {
   readonly request: SubRequest;
   readonly partitions: readonly PartitionId[];
@@ -45,19 +52,22 @@ interface Call {
 }
 
 interface Attempt extends Call {
-  /** null: no replica is reachable. */
+  /** The target node, or null if no replica is reachable. */
   readonly to: NodeId | null;
   /** An earlier attempt may have put the write into a log. */
   readonly mayBeDone: boolean;
-  /** While no replica is reachable, this node does not look at its own copy of the key before this time. */
+  /**
+   * While no replica is reachable, hinted handoff does not check this node's local value of the key before this time.
+   */
   readonly lookMs: number;
-  /** The earlier attempts that got no response. */
+  /** The number of earlier attempts that got no response. */
   readonly givenUp: number;
 }
 
 /**
- * Forwards requests for partitions on other nodes. An attempt that fails is repeated at another replica, which is safe because a write
- * carries its ID. A request for all partitions goes to as many nodes as it takes, and their responses are merged.
+ * Forwards requests for partitions on other nodes. A failed attempt is retried at another replica, which is safe
+ * because a write carries its ID. A request for all partitions goes to as many nodes as needed, and their responses are
+ * merged.
  */
 export class RequestForwarder {
   readonly #turn: Turn;
@@ -98,7 +108,10 @@ export class RequestForwarder {
     this.send({ operation, after, timeoutMs: after.waitMs, waitOnly: true }, [partition], { isOpen, answer });
   }
 
-  /** False if `after` names nothing of the partition, or a remote replica is known to have applied all of it. */
+  /**
+   * False if `after` requires nothing from the partition, or a remote replica is known to have applied all that it
+   * requires.
+   */
   mayLack(id: PartitionId, after: After): boolean {
     const { slices } = this.#turn;
     const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
@@ -112,8 +125,9 @@ export class RequestForwarder {
   }
 
   /**
-   * Adds to a local read what this node has shown to its clients and accepted from them. The read may go to a different replica than the
-   * previous one, and a client that stays on this node must never read backwards (I6, I13).
+   * Makes a local read wait for the writes that this node has returned to its clients or accepted from them. The read
+   * may go to a different replica than the previous one, and a client that stays on this node must never read backwards
+   * (I6, I13).
    */
   withShown(request: ClientRequest, partitions: readonly PartitionId[]): ClientRequest {
     const { operation } = request;
@@ -201,7 +215,7 @@ export class RequestForwarder {
     if (!asking.isOpen()) return;
     progress.isTakenHere = this.#handoff.serve(retried(this.#left(call), true), partitions, {
       onAnswer: (answer) => {
-        // A refusal by this node says nothing about a write that another node may have accepted.
+        // This node's own refusal is ignored, because another node may have accepted the write.
         if (answer.kind === 'key') this.#answer(answer, { ...call, to: null });
       },
       onNothing: () => {},

@@ -8,7 +8,10 @@ import { keysOf } from '../writes/to-command.ts';
 
 type AnyOperation = ClientRequest['operation'];
 
-/** A sub-request names its partition, so any key will do. No client can store a value of another type under this one. */
+/**
+ * A sub-request specifies its partition, so its key is irrelevant. No client can store a value of another type under
+ * this key.
+ */
 export const placeholderKey = '\u0000';
 
 const firstPartition: readonly PartitionId[] = [partitionId(0)];
@@ -32,7 +35,7 @@ export function afterOf({ after, operation }: ClientRequest, root: number): Afte
   return isKeyRead(operation) ? { partitions: [{ ...after, partition: root }], waitMs: null } : null;
 }
 
-/** The request with what is left of its timeout and its wait after `elapsedMs`. */
+/** The request with its timeout and its session wait reduced by `elapsedMs`. */
 export function shortened<R extends ClientRequest>(request: R, elapsedMs: number): R {
   const left = (ms: number | null): number | null => (ms === null ? null : Math.max(0, Math.ceil(ms - elapsedMs)));
   const { after, timeoutMs } = request;
@@ -41,7 +44,7 @@ export function shortened<R extends ClientRequest>(request: R, elapsedMs: number
   return { ...request, timeoutMs: left(timeoutMs), ...waits };
 }
 
-/** Which partitions a node needs to have to serve a request; 'all' of them, or none. */
+/** The partitions that a node must host to serve the operation. The list is empty if any node can serve it. */
 export function scopeOf(
   operation: ClientRequest['operation'],
   { slices, options: { region } }: Turn,
@@ -73,7 +76,7 @@ export function scopeOf(
     case 'program':
       return firstPartition;
     case 'txn':
-      // Its home: from there it gets to the others, wherever these are.
+      // The home partition, that of the first key, coordinates with the other partitions on any node.
       return keysOf(operation)
         .slice(0, 1)
         .map((key) => slices.partitionOf(key));
@@ -98,7 +101,10 @@ export function scopeOf(
   }
 }
 
-/** The keys of a call that wants a quorum, or the prefix of all of them; none of any other request. */
+/**
+ * The keys that a consistent call accesses, or as a string their common prefix. The list is empty for any other
+ * operation.
+ */
 export function consistentKeysOf(operation: ClientRequest['operation']): readonly string[] | string {
   switch (operation.kind) {
     case 'list':
@@ -124,7 +130,10 @@ export function consistentKeysOf(operation: ClientRequest['operation']): readonl
   }
 }
 
-/** Which partitions the answer to a request shows that was served for the sake of `partitions`. */
+/**
+ * The partitions whose state a response reflects: the `partitions` that served the request, or for a transaction the
+ * partitions of all its keys.
+ */
 export function shownBy(
   { operation }: Pick<ClientRequest, 'operation'>,
   partitions: readonly PartitionId[],

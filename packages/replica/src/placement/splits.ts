@@ -6,11 +6,14 @@ import type { Turn } from '../turn/turn.ts';
 import type { Places } from './places.ts';
 
 const proposeEveryMs = 50;
-/** The followers hear with the next heartbeat that the split is committed; before that they have no half to vote in. */
+/**
+ * Followers learn from the next heartbeat that the split is committed. Until then, they have no replica of the new half
+ * and cannot vote in it.
+ */
 const campaignAfterHeartbeats = 1.5;
 
 interface SplitsParts {
-  /** By number. It grows here, and one that has not come about gives way to the real one. */
+  /** The partitions by ID. A split extends the array, and replaces the placeholder for the new partition. */
   readonly partitions: Partition[];
   readonly places: Places;
   readonly open: (id: PartitionId) => Partition;
@@ -18,13 +21,14 @@ interface SplitsParts {
   readonly saveState: () => void;
   /** A partition is about to split. */
   readonly onDue: () => void;
-  /** Requests go to `half` from now on, where their keys do. */
+  /** `half` has split off `whole`, and now serves the requests for its keys. */
   readonly onSplit: (half: Partition, whole: PartitionId) => void;
 }
 
 /**
- * Partitions split until the region has as many as partition 0 says, each by its own log (`group/division.ts`). A node gets to know of a split
- * by that log, by a snapshot, or, if it does not hold the partition, from the leader of a half.
+ * Splits partitions until the region has the number that partition 0 specifies. Each partition splits through its own
+ * Raft log (`group/division.ts`). A node learns of a split from that log or from a snapshot, or, if it does not host
+ * the partition, from the leader of one half.
  */
 export class Splits {
   readonly #turn: Turn;
@@ -36,7 +40,10 @@ export class Splits {
     this.#parts = parts;
   }
 
-  /** Leaders say what comes next, again and again until it is applied. */
+  /**
+   * Proposes the next step of a split for each partition that this node leads, and repeats the proposal until it is
+   * applied.
+   */
   tick(): void {
     const { partitions } = this.#parts;
     const { now, slices } = this.#turn;
@@ -47,7 +54,7 @@ export class Splits {
       if (!isLeader) continue;
       const { stage } = state.header.split;
       const { modulus } = slice;
-      // Kept entries go in with any entry.
+      // Any Raft entry also applies the held-back region-log entries that a split has unblocked.
       const isClosing =
         (stage === 'copies' && division.isCopied) || stage === 'closes' || state.regions.arrivals.hasFreed;
       if (!isClosing && (stage !== 'none' || modulus >= wanted)) continue;
@@ -55,7 +62,7 @@ export class Splits {
     }
   }
 
-  /** After the partitions have done their work of a turn: those whose split is due go on with it. */
+  /** Continues the splits that are due. Call it after the partitions have done their work for the turn. */
   flush(): void {
     const { schedule } = this.#turn;
     for (const id of schedule.active) {
@@ -74,14 +81,17 @@ export class Splits {
     return this.#turn.store.deferredBytes >= 2 ** 21;
   }
 
-  /** The state of `whole` has come by snapshot, and is that of a half, or of a smaller part. */
+  /** Records the splits that this node missed: `whole` has installed a snapshot that covers a smaller hash range. */
   missed(whole: Partition, wasHere: boolean): void {
     const { slices } = this.#turn;
     const isUnharmed = wasHere || slices.isUnharmed(whole.id);
     while (slices.of(whole.id).modulus < whole.slice.modulus) this.#split(whole, isUnharmed);
   }
 
-  /** There is such a slice. Of what this node holds it waits to hear from the log, which brings the data, too. */
+  /**
+   * Records the splits implied by a hash range that a leader has reported. For a partition that this node serves, it
+   * waits for the split in the log instead, which also supplies the data.
+   */
   heardOf({ id, modulus }: Slice): void {
     const { slices } = this.#turn;
     const { partitions, places } = this.#parts;
@@ -109,7 +119,10 @@ export class Splits {
     });
   }
 
-  /** In one batch with the states as they are. */
+  /**
+   * Records the split and opens the new partition, in the same storage batch as the current states. `isUnharmed` means
+   * that this node missed the split as a member, so it has acknowledged nothing in the new partition.
+   */
   #split(whole: Partition, isUnharmed: boolean): Partition {
     const { slices, store } = this.#turn;
     const { partitions, places, open, onSplit } = this.#parts;

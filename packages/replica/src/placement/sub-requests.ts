@@ -10,7 +10,7 @@ import { shownBy } from './scope.ts';
 type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }>;
 
 export type SubRequest = ClientRequest & {
-  /** The receiver runs only the wait stage, and responds with an empty key response that may say `behind`. */
+  /** The receiver runs only the wait stage, and returns an empty key response that may be marked `behind`. */
   readonly waitOnly?: true;
   /** The removal has been applied, and is repeated for the writes of other regions. Only a finalized node sends this. */
   readonly isSecondStep?: true;
@@ -27,7 +27,10 @@ export interface Assignment {
 interface Outgoing extends Assignment {
   /** This node or a peer. */
   readonly to: NodeId;
-  /** Earlier attempts that got no response. Giving up discards the work, so each attempt gets twice the time of the last. */
+  /**
+   * The number of earlier attempts that got no response. Giving up discards the work, so each attempt gets twice the
+   * time of the last.
+   */
   readonly givenUp?: number;
   readonly onAnswer: (answer: NodeAnswer) => void;
   /** The sub-request has failed. `mayBeDone`: a write may still take effect. */
@@ -35,12 +38,15 @@ interface Outgoing extends Assignment {
 }
 
 export interface SentSubRequest {
-  /** Asks for the next page of a watch. */
+  /** Requests the next page of a watch. */
   readonly ready: () => void;
   readonly cancel: () => void;
 }
 
-/** A sub-request that this node serves. `count` responses were sent, the last at `toldMs`. */
+/**
+ * A sub-request that this node serves. `ask` is the sender's number for it. `count` responses were sent, the last at
+ * `toldMs`.
+ */
 interface Served extends Assignment {
   readonly from: NodeId;
   readonly ask: number;
@@ -48,7 +54,10 @@ interface Served extends Assignment {
   toldMs: number;
 }
 
-/** Responses are numbered, so that a watch notices a lost page. `answer` null: a keepalive that repeats the last number. */
+/**
+ * A response to a sub-request. `count` numbers the responses, so that a watch detects a lost page. A null `answer` is a
+ * keepalive that repeats the last number.
+ */
 interface Told {
   readonly answer: NodeAnswer | null;
   readonly count: number;
@@ -62,20 +71,23 @@ export interface SubRequestServer {
   ready(handle: RequestHandle): void;
   cancel(handle: RequestHandle): void;
   seen(partitions: readonly PartitionId[]): Seen['partitions'];
-  /** Another node had applied this when it responded. */
+  /** Reports the positions that another node had applied when it responded. */
   onSeen(seen: Seen['partitions']): void;
 }
 
-/** The handles of clients are lower. */
+/** The first request handle for sub-requests. Client requests have lower handles. */
 const firstHandle = 2 ** 50;
-/** An idle watch gets a keepalive this often, and is given up after three are missed. */
+/** An idle watch gets a keepalive at this interval, and fails after three are missed. */
 const keepaliveMs = 5_000;
 /** Replaces a response's number if the partition left the node while it served the sub-request. */
 const goneCount = -1;
 const checkEveryMs = 250;
 const doublingsMax = 4;
 
-/** Sends sub-requests, and serves those of other nodes. One that this node sends to itself takes the same path, without the network. */
+/**
+ * Sends sub-requests, and serves those of other nodes. A sub-request that this node sends to itself takes the same
+ * path, without the network.
+ */
 export class SubRequests {
   readonly #turn: Turn;
   readonly #table: PeerRequests;
@@ -83,7 +95,7 @@ export class SubRequests {
   readonly #served: Map<RequestHandle, Served> = new Map();
   /** The keys of `#served`, by sender and number. */
   readonly #handles: Map<string, RequestHandle> = new Map();
-  /** Sent to this node itself, and served in the next flush. */
+  /** Sub-requests that this node sent to itself. They are served in the next flush. */
   readonly #own: (readonly [ask: number, assignment: Assignment])[] = [];
   #nextHandle = firstHandle;
   #checkedMs = 0;
@@ -94,7 +106,7 @@ export class SubRequests {
     this.#server = server;
   }
 
-  /** Calls neither callback before it has returned. */
+  /** Sends a sub-request. Neither callback is called before this method returns. */
   send(outgoing: Outgoing): SentSubRequest {
     const { to, partitions, request, onAnswer, onEnd } = outgoing;
     const turn = this.#turn;
@@ -239,7 +251,7 @@ export class SubRequests {
     this.#server.cancel(handle);
   }
 
-  /** `told` null: this node has not begun the sub-request, and will not. */
+  /** A null `told` means that this node has not started the sub-request, and will not. */
   #respond(to: NodeId, ask: number, told: Told | null): void {
     this.#transmit(to, { kind: 'told', ask, answer: told });
   }

@@ -4,9 +4,10 @@ import type { MemberTraits, PlacementTable } from '../state/cluster/placement.ts
 import type { ReplicaOptions } from '../turn/replica-api.ts';
 import type { PlaceMember } from './place.ts';
 
+/** The placement table stores weights as integers, in hundredths. */
 const usualWeight = 100;
 
-/** Those that take a share. */
+/** The members that are assigned replicas: all except learners and drained nodes. */
 export function fullMembers(
   table: Pick<PlacementTable, 'drained'> | null,
   members: readonly Pick<MemberRecord, 'node' | 'learner'>[],
@@ -14,16 +15,18 @@ export function fullMembers(
   return members.flatMap(({ node, learner }) => (learner || table?.drained.includes(node) === true ? [] : [node]));
 }
 
-/** These members as the ring has them. Who names no zone stands alone. */
+/** Describes these nodes for the hash ring. A node without a zone is a zone of its own. */
 export function placeMembers(nodes: readonly NodeId[], table: Pick<PlacementTable, 'traits'> | null): PlaceMember[] {
   return nodes.map((node) => {
     const { zone = '', weight = usualWeight } = table?.traits.get(node) ?? {};
-    // No name of a zone begins with a space: a node called as a zone is not in it.
+    // No zone name starts with a space, so a node with the same name as a zone is not placed in that zone.
     return { node, zone: zone === '' ? ` ${node}` : zone, weight: weight / usualWeight };
   });
 }
 
-/** What the region is yet to be told of this node; null: nothing. */
+/**
+ * This node's zone, weight and replication factor if the placement table has other values, or null if it is up to date.
+ */
 export function traitsToTell(
   { traits, copies }: Pick<PlacementTable, 'traits' | 'copies'>,
   { node, zone = '', weight = 1, replication }: Pick<ReplicaOptions, 'node' | 'zone' | 'weight' | 'replication'>,
@@ -38,7 +41,7 @@ export function traitsToTell(
   return known.zone === own.zone && known.weight === own.weight && known.copies === own.copies ? null : own;
 }
 
-/** What all of these members were told to keep; without one mind it stays as it is. */
+/** The replication factor that all of these members are configured with, or the current one if they disagree. */
 export function copiesWanted(
   { traits, copies }: Pick<PlacementTable, 'traits' | 'copies'>,
   nodes: readonly NodeId[],

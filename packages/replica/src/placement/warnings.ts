@@ -2,7 +2,10 @@ import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
 import { fullMembers } from './traits.ts';
 
-/** The region goes on, and is not as safe as its operators meant it to be. */
+/**
+ * The region is available, but less fault-tolerant than configured. `what` describes the problem, and `todo` the
+ * remedy.
+ */
 export interface PlacementWarning {
   readonly what: string;
   readonly todo: string;

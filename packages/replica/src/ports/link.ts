@@ -1,42 +1,47 @@
 import type { NodeId, PartitionId, RegionId, ReplicaId } from '@skerry/base';
 
 /**
- * The link port: what carries frames, and perhaps logs, between regions. `link-direct` and `link-nats` implement it and
- * pass the suite in `../testing/link-suite.ts`. A link owes nothing: whatever it carries may be lost, repeated,
- * reordered, late or stale. What it does owe is to say plainly in {@link metrics} what it dropped.
+ * The link port: the transport for frames, and optionally region logs, between regions. `link-direct` and `link-nats`
+ * implement it and pass the suite in `../testing/link-suite.ts`. A link guarantees no delivery: data may be lost,
+ * duplicated, reordered, delayed or stale. It must report everything that it drops in {@link metrics}.
  */
 export interface RegionLink {
   /**
-   * Best effort, in order per region while nothing fails. `frame` is for whichever node of `region` leads its partition
-   * and reaches any node of that region, which hands it on. Dropped when the link has no room.
+   * Sends a frame on a best-effort basis, in order per region unless something fails. Any node of `region` may receive
+   * the frame, and forwards it to the leader of the frame's partition. The frame is dropped if the link's buffers are
+   * full.
    */
   send(region: RegionId, frame: Uint8Array): void;
-  /** null: the link carries frames only. Otherwise it has a durable log per origin and partition too. */
+  /** The durable log per origin and partition, or null if the link carries only frames. */
   readonly log: LinkLog | null;
-  /** The other regions and where to reach them; replaces what was known. Regions not named are let go. */
+  /** Replaces the list of other regions and their addresses. Regions that are not listed are disconnected. */
   setRegions(regions: readonly RegionContacts[]): void;
-  /** Fault injection: nothing passes between this node and that region, logs included, until {@link heal}. */
+  /** Fault injection: blocks all traffic between this node and that region, including logs, until {@link heal}. */
   cut(region: RegionId): void;
   heal(region: RegionId): void;
   /** Flat counters (names end in `_total`) and gauges. */
   metrics(): Readonly<Record<string, number>>;
-  /** Ends all connections; nothing is delivered afterwards. */
+  /** Closes all connections. Nothing is delivered afterwards. */
   close(): Promise<void>;
 }
 
 export interface LinkLog {
-  /** Appends entries of this region's own origin. An old and a new leader may append the same ones. */
+  /** Appends entries of this region's own log. An old and a new leader may append the same entries. */
   publish(batch: LogBatch): void;
-  /** Delivers that log from entry `from` on, then what is added; once more: from the new place. null: no longer. */
+  /**
+   * Delivers the log from entry `from` on, including future entries. Another call restarts at the new position, and
+   * null unsubscribes.
+   */
   subscribe(partition: PartitionId, origin: LogOrigin, from: number | null): void;
 }
 
+/** Identifies a region log: the region that writes it, and the log's ID. */
 export interface LogOrigin {
   readonly region: RegionId;
   readonly origin: ReplicaId;
 }
 
-/** Entries `first` to `last` of the log of `origin`, encoded; opaque to the link. */
+/** The encoded entries `first` to `last` of the log of `origin`. They are opaque to the link. */
 export interface LogBatch extends LogOrigin {
   readonly partition: PartitionId;
   readonly first: number;
@@ -44,37 +49,48 @@ export interface LogBatch extends LogOrigin {
   readonly bytes: Uint8Array;
 }
 
-/** What a link tells. Called from the event loop, never from inside a call of {@link RegionLink}. */
+/** The callbacks of a link. They are called from the event loop, never from inside a call of {@link RegionLink}. */
 export interface LinkEvents {
   receive(from: RegionId, frame: Uint8Array): void;
   entries(batch: LogBatch): void;
-  /** The log says that it has everything of `origin` up to `last`. It may be lying. */
+  /**
+   * The durable log reports that it has all entries of `origin` up to `last`. This is only a hint, and may be wrong.
+   */
   published(partition: PartitionId, origin: ReplicaId, last: number): void;
-  /** Frames are likely to get through to that region from now on, and no longer. */
+  /** The region has become reachable, so frames are likely to arrive until `regionDown`. */
   regionUp(region: RegionId): void;
   regionDown(region: RegionId): void;
-  /** A region that {@link RegionLink.setRegions} has not named was refused, and it has this region as `isEstablished`. It tries again. */
+  /**
+   * The link has rejected a connection from a region that {@link RegionLink.setRegions} did not list, but that has this
+   * region as `isEstablished`. That region will retry.
+   */
   rememberedBy(region: RegionId): void;
 }
 
 export interface RegionContacts {
   readonly region: RegionId;
-  /** Peer addresses (`ws://host:port`) of some nodes of the region; any one will do. */
+  /** Peer addresses (`ws://host:port`) of some nodes of the region. Any one of them is enough. */
   readonly urls: readonly string[];
-  /** The region has been part of the cluster. The link says so when it calls, because the region may have lost its data since. */
+  /**
+   * The region has been part of the cluster before. The link reports this when it connects, because the region may have
+   * lost its data since.
+   */
   readonly isEstablished?: true;
 }
 
-/** A region and its nodes, as clients and links are told of them. */
+/** A region and its nodes, as published to clients and links. */
 export interface RegionDirectoryEntry {
   readonly region: RegionId;
   readonly self: boolean;
-  /** Of the own region: this node has reached no leader for a while, so frames that come to it are lost. */
+  /** Only for this node's region: this node has reached no leader for a while, so frames that it receives are lost. */
   readonly stranded?: true;
   readonly evicted: boolean;
   /** See {@link RegionContacts}. */
   readonly isEstablished?: true;
-  /** Of the own region: the voting regions. At version 0, they are this region if it is alone, and otherwise none. */
+  /**
+   * Only for this node's region: the voting regions. At version 0, the list has this region if it is the only one, and
+   * is otherwise empty.
+   */
   readonly voters?: { readonly version: number; readonly regions: readonly RegionId[] };
   /** Why the versions of the two regions keep them from replicating. */
   readonly rejection?: string;

@@ -20,7 +20,9 @@ function numberOf({ id }: Page['entries'][number]): [partition: number, number: 
   return [partition, number];
 }
 
-/** Both regions write the same keys while they are apart: one of two writes of each key goes to the ledger. */
+/**
+ * Both regions write the same keys while they are partitioned, so one of the two writes of each key goes to the ledger.
+ */
 beforeAll(() => {
   world = new RegionsWorld({ nodes: [1, 1], partitionCount: 4 });
   world.awaitLeaders();
@@ -32,7 +34,7 @@ beforeAll(() => {
   );
   for (const write of writes) world.settle(write);
   world.heal();
-  // The ledger tells when all have come, and sooner than a comparison of large values.
+  // The ledger shows when all writes have arrived, and is faster to check than the large values.
   world.until(
     () =>
       world

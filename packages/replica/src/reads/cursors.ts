@@ -3,7 +3,7 @@ import { parentOf, splitFactorMax } from '../state/slice.ts';
 import type { Slices } from '../turn/slices.ts';
 import type { Turn } from '../turn/turn.ts';
 
-/** By partition, an index of its log; null: the partition did not exist yet. */
+/** A Raft log index for each partition, or null for a partition that did not exist yet. */
 export type CursorPositions = (number | null)[];
 
 const index = /^[0-9a-z]{1,10}$/;
@@ -52,14 +52,20 @@ export class CursorTexts {
   }
 }
 
-/** The cursor's indices may name entries of an earlier life of the region. */
+/**
+ * True if the cursor's indices may refer to other entries, because the region has reused them since, as after a
+ * restore.
+ */
 export function isFromOtherEpoch(cursor: string | null, { epoch }: Turn): boolean {
   return (
     cursor !== null && !beforeFirstWrite.test(cursor) && (cursor.split('@')[1] ?? '0') !== epoch.value.toString(36)
   );
 }
 
-/** null: not a cursor of this region. Both halves of a split continue their parent's indices, so an earlier cursor is valid for both. */
+/**
+ * Returns null if the text is not a cursor of this region. Both halves of a split continue their parent's indices, so
+ * an earlier cursor is valid for both.
+ */
 export function parseCursor(cursor: string, region: RegionId, slices: Slices): CursorPositions | null {
   const [name, indices = '', ...rest] = cursor.replace(/@[0-9a-z]+$/, '').split(':');
   const [ofRoots = [], ofHalves = [], ...more] = indices.split('_').map((part) => part.split('.'));

@@ -14,7 +14,7 @@ import { sharedEvents, Watcher, type News, type NewsOrigin, type WatchHost } fro
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
-/** Ends a watch that has sent a part of a state and would have to start over. */
+/** Ends a watch that has sent part of its initial state and would have to start over. */
 export const stateBroken: Answer = errorAnswer(
   'NO_LEADER',
   'the state that the watch was sending is no longer available: start the watch again',
@@ -22,10 +22,13 @@ export const stateBroken: Answer = errorAnswer(
 
 export interface FeedHost extends WatchHost {
   readonly cursors: CursorTexts;
-  /** The last page that had the news of one entry, unfiltered. The engine forgets it whenever the state may have changed. */
+  /**
+   * The last page built from the unfiltered changes of one entry, for reuse by other watchers. `Watches` clears it
+   * whenever the state may have changed.
+   */
   lastNews: { readonly news: News<PendingEvent>; readonly page: WatchPage } | null;
   readonly overwritten: OverwrittenValues;
-  /** The watchers that have a state. They keep this set themselves. */
+  /** The watchers that are sending the current state. They add and remove themselves. */
   readonly sendingState: Set<FeedWatcher>;
 }
 
@@ -35,24 +38,31 @@ interface FeedStart extends WatchTarget {
 }
 
 /**
- * A native watch. A cursor holds the applied index of each partition, so any node of the region can resume it. It replays the feed,
- * which needs no history. If the feed no longer has the changes since, or one of their values was purged, the watcher
- * sends the current state, marked `reset`.
+ * A native watch. A cursor holds the applied index of each partition, so any node of the region can resume it. The
+ * watcher replays the feed (the stored changes of recent log entries), which needs no history. If the feed no longer
+ * has the changes since the cursor, or one of their values was purged, the watcher sends the current state, marked
+ * `reset`.
  */
 export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   readonly key: string;
   readonly prefix: boolean;
   readonly within: Narrowed['within'];
-  /** The partitions that it covers as a source of a `JoinedWatch`; null: all, for a client. */
+  /**
+   * The partitions that the watcher covers as a source of a `JoinedWatch`, or null for a client's watch of all
+   * partitions.
+   */
   readonly scope: ReadonlySet<PartitionId> | null;
-  /** The state that is being sent; null: it follows the changes. */
+  /** The state that is being sent, or null while the watcher follows changes. */
   state: WatchState | null = null;
-  /** Its positions come from a cursor, and not from this node's own state. */
+  /** True if the positions come from a cursor, and not from this node's own state. */
   isResumed = false;
   readonly #host: FeedHost;
-  /** By partition: changes of entries up to here were sent, or are in `news`. */
+  /** By partition, the log index up to which changes were sent or are queued in `news`. */
   #positions: CursorPositions;
-  /** Its cursor has positions in the halves of a split that this node has yet to apply. One index cannot stand for both, so it waits. */
+  /**
+   * The cursor has positions in the halves of a split that this node has not applied yet. One index cannot represent
+   * both, so the watcher waits.
+   */
   #awaitsSplit = false;
 
   constructor(host: FeedHost, handle: RequestHandle, { key, prefix, within, scope, positions }: FeedStart) {
@@ -63,7 +73,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     this.within = within;
     this.scope = scope;
     this.#positions = positions;
-    // A watcher that lacks nothing gets the news from now on, however long its first page has to wait.
+    // A watcher that is up to date queues live changes immediately, however long its first page has to wait.
     this.isReplaying = this.#sources().some(({ id, state }) => (positions[id] as number) < state.applied);
   }
 
@@ -75,7 +85,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return !this.#awaitsSplit && (this.state !== null || super.hasWork);
   }
 
-  /** Empty within a state, which cannot be resumed. */
+  /** Empty while the state is being sent, because a partial state cannot be resumed. */
   get cursor(): string {
     return this.state === null ? this.#host.cursors.of(this.#positions, { hasEpoch: this.scope === null }) : '';
   }
@@ -123,7 +133,10 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     }
   }
 
-  /** A snapshot replaced the state: changes in between were not seen here. */
+  /**
+   * Handles a snapshot that replaced the partition's state. This node has not seen the changes that the snapshot
+   * skipped.
+   */
   installed(partition: Partition): void {
     if (!this.isSource(partition) || this.state?.isReading(partition) === false) return;
     // A cursor from a node that is ahead can already cover the snapshot.
@@ -132,8 +145,8 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   /**
-   * A client that has a part of a state would take the next state for its rest, and keep the keys that were deleted in between. So the
-   * watch ends, and the client starts it again. Returns false if no part of a state was sent.
+   * Ends the watch if part of a state was sent, and otherwise returns false. The client must restart the watch, because
+   * it would take the next state for the rest of the first, and keep the keys that were deleted in between.
    */
   endBroken(): boolean {
     if (this.state?.isBegun !== true) return false;
@@ -141,6 +154,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return true;
   }
 
+  /** Discards the queued changes, and starts sending the current state. */
   beginReset(): WatchState {
     const { partitions, overwritten, sendingState } = this.#host;
     this.takeNews();
@@ -159,6 +173,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return this.state;
   }
 
+  /** Advances the positions to the applied index of each partition. */
   passApplied(): void {
     const positions = this.#positions;
     for (const one of this.#host.partitions)
@@ -228,7 +243,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       for (const { index, changes } of readFeed(partition, ranges, { target: this, quiet })) {
         if (!hasRoom(room)) return this.#page(batch.events);
         for (const change of changes) {
-          // A purge from before a split is known to the partition that had the key then.
+          // A purge from before a split is recorded in the partition that had the key then.
           if (ranges.some(({ source }) => source.state.values.history.isPurged(change)))
             return this.#statePage(this.beginReset(), whole);
           const event = batch.add(new PendingEvent(partition, change));

@@ -30,7 +30,7 @@ export function formatPositions(positions: ReadonlyMap<number, Position>, partit
   return parts.length === 0 ? null : `${parts.join(',')}_${partitionCount}`;
 }
 
-/** Returns null if the text is no cursor. */
+/** Returns null if the text is not a valid cursor. */
 export function parsePositions(cursor: string): { positions: Map<number, Position>; partitionCount: number } | null {
   if (!cursorPattern.test(cursor)) return null;
   const [parts = '', count] = cursor.split('_');
@@ -95,7 +95,7 @@ function mergeHistories(
   const queues = pages.map(({ entries, next }) => ({ left: [...entries].reverse(), next: parsePositions(next ?? '') }));
   const entries: HistoryEntry[] = [];
   for (let bytes = 0; entries.length < limit && bytes < pageBytesMax;) {
-    // What follows a truncated page may be newer than the rest of the others.
+    // The entries that follow a truncated page may be newer than the remaining entries of the other pages.
     if (queues.some(({ left, next }) => left.length === 0 && next !== null)) break;
     const newest = queues.reduce((best, one) => (newestTime(one.left) > newestTime(best.left) ? one : best));
     const entry = newest.left.pop();

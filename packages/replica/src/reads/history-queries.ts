@@ -19,7 +19,7 @@ import { isoTime } from './iso-time.ts';
 import { pageBytesMax } from './merge.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
 
-/* One partition's response to a query of its history. */
+/* Serves the `history`, `range` and `historyStatus` operations for one partition. */
 
 export const historyDisabled = {
   kind: 'error',
@@ -27,6 +27,7 @@ export const historyDisabled = {
   detail: 'this region records no history; turn it on with `skerry history enable`',
 } as const;
 
+/** Computes one partition's response to a query of its history. */
 export function* answerQuery(state: StateMachine, operation: HistoryQuery, partitionCount: number): Steps<Answer> {
   const { isEnabled: enabled, revision, oldestRevision, oldestMs, bytes } = state.header.history;
   if (operation.kind === 'historyStatus') {
@@ -66,7 +67,7 @@ function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answe
     return errorAnswer('REVISION_UNKNOWN', `revision ${asked} does not exist yet; the latest one is ${facts.revision}`);
   const revision = Math.max(asked, facts.oldestRevision);
   if (revision > asked) {
-    // The oldest value that is kept of a key was written before the oldest revision, and is listed under its own.
+    // A key's oldest retained value predates the oldest revision, and is listed under the revision that wrote it.
     const oldest = prefix ? null : yield* reader.versionAt(key, revision);
     if (oldest === null || oldest.modRevision > asked) return trimmed(facts, `revision ${asked}`);
   }
@@ -162,7 +163,7 @@ function* historyPage(state: StateMachine, operation: HistoryOperation, partitio
   return page;
 }
 
-/** Entries, and nothing between two pieces of work. */
+/** Yields history entries, and `undefined` wherever the work may pause. */
 type Entries = Generator<HistoryEntry | void, void, undefined>;
 
 /** Follows the key's own chain, so the cost does not depend on the changes of other keys. */

@@ -40,12 +40,15 @@ interface Job {
   readonly held: Held;
 }
 
-/** Once the unfinished reads hold this much, they run one after the other, so that many large ones cannot exhaust the memory. */
+/**
+ * Once the unfinished reads hold this many bytes, they run sequentially, so that many large reads cannot exhaust the
+ * memory.
+ */
 const heldBytesMax = 32 * 1_024 * 1_024;
 
 /**
- * Serves queries of the history. A query that exceeds the turn's time budget continues later, taking turns with the others. Identical
- * queries have one job, which reads once for all callers that arrived before that read began.
+ * Serves history queries. A query that exceeds the turn's time budget continues later, round-robin with the others.
+ * Identical queries share one job, which reads once for all callers that arrived before that read began.
  */
 export class HistoryReads {
   readonly #turn: Turn;
@@ -56,7 +59,7 @@ export class HistoryReads {
   /** For each job, the callers that wait for its next read. */
   readonly #waiting: Map<string, Caller[]> = new Map();
   readonly #startedMs: number;
-  /** Of all jobs. */
+  /** The bytes that all unfinished jobs hold. */
   #heldBytes = 0;
 
   constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
@@ -87,7 +90,10 @@ export class HistoryReads {
     whenLinearized(partitions, keys, { run: begin, isOpen: asking.isOpen });
   }
 
-  /** Only the front ends count intervals, and they require one partition. */
+  /**
+   * Builds the index for interval counts. Only the etcd and Consul front ends count intervals, and they require one
+   * partition.
+   */
   tick(): void {
     const { options, slices } = this.#turn;
     if (options.hasFrontEnd === true && slices.count === 1) this.#blocks.step((this.#partitions[0] as Partition).state);
@@ -199,7 +205,7 @@ export class HistoryReads {
   }
 }
 
-/** Returns null as soon as all callers have gone. */
+/** Runs `steps`, but returns null as soon as all callers have cancelled. */
 function* whileWanted<Result>(steps: Steps<Result>, callers: Caller[]): Steps<Result | null> {
   for (; ; yield) {
     while (callers.at(-1)?.asking.isOpen() === false) callers.pop();

@@ -13,7 +13,7 @@ export interface Counted extends Interval {
   readonly count: number;
 }
 
-/** A smaller interval is counted again. */
+/** The count of an interval with fewer registers is not remembered. */
 const countMin = 64;
 const countsMax = 256;
 const changesPerStep = 256;
@@ -22,16 +22,16 @@ const changesPerStep = 256;
 export const intervalCountsBytes: number = countsMax * 2_400;
 
 /**
- * Counts the registers of intervals, as etcd reports them with every page. A count follows from an earlier one of an interval that
- * contains it, from the keys outside, and from the changes in between. The next page and a repeated read therefore need no scan of the
- * whole interval, also while it is written to.
+ * Counts the registers in intervals, because etcd reports the count with every page. A count is derived from the
+ * earlier count of an enclosing interval, by subtracting the keys outside and adding the changes in between. The next
+ * page or a repeated read therefore needs no full scan of the interval, even while it is being written.
  */
 export class IntervalCounts {
-  /** The oldest one first. */
+  /** The remembered counts, oldest first. */
   #known: readonly Counted[] = [];
   readonly #around: (interval: Interval) => Counted | null;
 
-  /** `around` supplies a count where no read has left one. */
+  /** `around` supplies the count of an enclosing interval where no earlier read has recorded one. */
   constructor(around: (interval: Interval) => Counted | null) {
     this.#around = around;
   }
@@ -52,7 +52,7 @@ export class IntervalCounts {
     }
     const scan = scanCount(machine, interval, revision);
     if (nearest === null) return yield* scan;
-    // Either way can be the longer one, so they take turns until one has the count.
+    // Either method can be the slower one, so they alternate until one has the count.
     const ways = [derivedCount(machine, nearest, { ...interval, revision }), scan];
     for (; ; yield) {
       for (const way of ways) {

@@ -22,9 +22,12 @@ import type { KeyBlocks } from './key-blocks.ts';
 import type { ReadCache } from './read-cache.ts';
 import { severalCounters } from './revisions.ts';
 
-/* A `range` with a selection, in a region with one partition. */
+/* Serves a `range` with a selection, in a region with one partition. */
 
-/** A node that has not heard from its leader for this long counts as having no quorum. An election normally takes less. */
+/**
+ * A node that has had no contact with its leader for this long counts as having no quorum. An election normally takes
+ * less.
+ */
 export const noQuorumAfterMs = 1_000;
 /** After a pause of the process, the leader's messages are already waiting, so a node with a connection to it waits briefly. */
 const connectedWaitMs = 250;
@@ -43,7 +46,10 @@ export function whenReadable({ pending, gates, heldKeys }: Partition, interval: 
   gates.wait(held, () => heldKeys.whenReadable(isMeant, wait), wait.isOpen);
 }
 
-/** Runs `wait` once the node has no quorum. `startedMs` stands in for the last contact of a node that has had none. */
+/**
+ * Runs `wait` once the node has no quorum. If the node has never had contact with a leader, the time counts from
+ * `startedMs`.
+ */
 export function whenWithoutQuorum(partition: Partition, startedMs: number, wait: Wait): void {
   const { turn, staleness } = partition;
   const leftMs = (): number => noQuorumAfterMs - (staleness.ms ?? turn.now.monoMs - startedMs);
@@ -72,7 +78,7 @@ export function readKey(partition: Partition, operation: RangeOperation, isLocal
   return answerOf(partition, { entries: entries.map(toRangeEntry), count, more, revision, lastChange }, isLocal);
 }
 
-/** What all callers of a read get. */
+/** The result that all callers of one read share. */
 export interface IntervalOutcome extends Pick<IntervalResult, 'count' | 'more'> {
   readonly entries: readonly RangeEntry[];
   /** The latest revision when the read began. */
@@ -88,7 +94,7 @@ interface Reading {
   readonly held: Held;
 }
 
-/** Reads in slices. The revision is fixed in the first one, so later writes do not show. */
+/** Reads the interval in steps. The first step fixes the revision, so later writes are not visible. */
 export function* readInterval(
   partition: Partition,
   operation: RangeOperation,
@@ -157,7 +163,7 @@ export function answerOf(
   return { kind: 'range', entries, next: null, timeout: false, summary };
 }
 
-/** Extends the state in place: a copy by spreading would take as long as the rest of the read. */
+/** Extends the object in place, because copying it with spread syntax would take as long as the rest of the read. */
 function toRangeEntry(state: KeyState): KeyState & RangeEntry {
   const entry = state as KeyState & { version: null; purged: boolean };
   entry.version = null;

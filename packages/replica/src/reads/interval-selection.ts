@@ -17,7 +17,9 @@ import { errorAnswer } from '../writes/answers.ts';
 import type { IntervalCounts } from './interval-counts.ts';
 import { itemHeapBytes } from './read-cache.ts';
 
-/* The scans that find the keys of a `range` with a selection. */
+/*
+ * The scans that find the keys of a `range` with a selection: one for a single page, and one for the entire interval.
+ */
 
 export type Failure = Extract<Answer, { kind: 'error' }>;
 
@@ -39,6 +41,7 @@ export interface SelectionContext {
   readonly held: Held;
 }
 
+/** Scans for the keys of a `range` with a selection. */
 export function selectInterval(operation: RangeOperation, context: SelectionContext): Steps<Selected | Failure> {
   const { select = {}, within, lastChange } = operation;
   const { key, end } = intervalOf(operation);
@@ -92,7 +95,7 @@ function* selectFromAll(operation: RangeOperation, context: SelectionContext): S
     matchCount = 0;
     const failure = yield* collect(scanInterval(state, part, scan), selector, { ...context, onMatch });
     if (failure !== null) return failure;
-    // Without any match, the index is the revision.
+    // Without any match, `readInterval` reports the read's revision as the last change.
     if (lastChange && part.end !== undefined && (matchCount > 0 || parts.length > 1))
       removed = Math.max(removed, yield* state.values.history.removals.latestIn(part, matchCount > 0));
   }

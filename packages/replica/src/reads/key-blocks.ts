@@ -13,7 +13,7 @@ const stepBytes = 256 * 1_024;
 /** The keys from `from` to the start of the next block. */
 interface Block {
   from: string;
-  /** Its registers at the latest revision; null: they have not been counted yet. */
+  /** The number of its registers at the latest revision, or null if they have not been counted yet. */
   count: number | null;
 }
 
@@ -62,7 +62,7 @@ export class KeyBlocks {
     if (block.count !== null && block.count < 2 * blockKeys) this.#due.delete(block);
   }
 
-  /** The blocks that cover the interval; null: some are uncounted. */
+  /** The total count of the blocks that cover the interval, or null if some are uncounted. */
   around(state: StateMachine, { key, end }: Required<KeyInterval>): Counted | null {
     if (!this.#follows(state)) return null;
     const first = this.#indexOf(key);
@@ -104,7 +104,9 @@ export class KeyBlocks {
   }
 }
 
-/** `next` is the first key that was not counted; null: there is none. */
+/**
+ * Counts the registers for one step. `next` is the first key that was not counted, or null at the end of the interval.
+ */
 function countFirst(state: StateMachine, interval: Required<KeyInterval>): { count: number; next: string | null } {
   let [count, seen, bytes] = [0, 0, 0];
   for (const { key: name, value, decode } of state.shownRecords(storageRangeOf(state.keys, interval))) {

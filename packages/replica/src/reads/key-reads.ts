@@ -11,7 +11,7 @@ import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
 
 type KeyRead = Extract<ClientRequest['operation'], { kind: 'get' | 'read' }>;
 
-/** Reads of one key: of the local view, of several nodes' views, or linearizable. */
+/** Serves reads of one key: from the local view, from the merged views of several replicas, or linearizably. */
 export class KeyReads {
   readonly #turn: Turn;
   readonly #replicaReads: ReplicaReads;
@@ -23,14 +23,14 @@ export class KeyReads {
     this.#peerRequests = parts.peerRequests;
   }
 
-  /** The response to a read of this node's own view; null: the read involves other nodes. */
+  /** Returns the response immediately if the read needs only this node's view, and otherwise null. */
   atOnce(partition: Partition, operation: KeyRead): Answer | null {
     return isLocal(operation) ? localAnswer(partition, operation) : null;
   }
 
   /**
-   * Prepares the response for a read whose wait may last until its deadline. There would be no time left to involve other nodes, so a
-   * read that needs them is also made now.
+   * Prepares a fallback response for a read whose wait stage may last until its deadline. No time would be left to
+   * contact other nodes, so a read that needs them also starts immediately.
    */
   lateAnswer(partition: Partition, operation: KeyRead, isOpen: () => boolean): () => Answer {
     if (isLocal(operation)) return () => localAnswer(partition, operation);
@@ -42,7 +42,7 @@ export class KeyReads {
     return () => early;
   }
 
-  /** False: the message is not about reads. */
+  /** Returns false if the message is not about reads. */
   receive(partition: Partition, from: NodeId, message: PeerMessage): message is ReadMessage {
     switch (message.kind) {
       case 'viewAsk':

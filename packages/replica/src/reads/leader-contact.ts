@@ -23,7 +23,7 @@ export class LeaderContact {
 
   check(partition: Partition): void {
     const { now, storageFull, isSynchronized } = partition.turn;
-    // A follower with a full disk hears the leader, but cannot store its entries.
+    // A follower with a full disk is in contact with the leader, but cannot store its entries.
     if (!partition.isHere || (partition.canPropose && (partition.isLeader || !storageFull))) {
       this.#lostMs.delete(partition);
       if (this.#behind.has(partition) && partition.isHere && isSynchronized) this.#catchUp(partition);

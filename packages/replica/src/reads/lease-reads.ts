@@ -39,7 +39,7 @@ export class LeaseReads {
   /** Queries that wait for the session index to rise. None is due while the index is `#waitingAt`. */
   #waiting: Query[] = [];
   #waitingAt = 0;
-  /** Cancelled queries are dropped when this many wait. */
+  /** Cancelled queries are dropped when `#waiting` reaches this length. */
   #pruneAt = 64;
 
   constructor(turn: Turn) {

@@ -30,7 +30,7 @@ interface Page extends Pick<ListPage, 'entries' | 'next'> {
 
 /** A page that is queued, being read or being sent. */
 interface Listing extends Query {
-  /** Identical requests that arrived before the scan began share it. */
+  /** The callers. Identical requests that arrived before the scan began share the listing. */
   readonly askers: Asking[];
   /** null: the listing is queued. */
   steps: Steps<void> | null;
@@ -113,7 +113,7 @@ export class Lists {
   }
 }
 
-/** Only a page of committed values is kept. */
+/** Merges the partitions' pages, and caches the result if it has only committed values. */
 function mergedPage(parts: readonly ListPart[], limit: number, reservation: Reservation<Page>): Page {
   const { entries, next } = mergeLists(parts, limit);
   const bytes = entries.reduce((sum, entry) => sum + eventBytes(entry), 0);

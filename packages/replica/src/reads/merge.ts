@@ -52,8 +52,9 @@ function countWithin(entries: ListPage['entries'], bytesMax: number): number {
 }
 
 /**
- * Merges one ledger per partition, newest record first. Each ledger keeps its own order even if clocks went backwards, so one number per
- * partition says exactly which records remain. `unread` has that number for partitions with records beyond their ledger here.
+ * Merges one ledger per partition, newest record first. Each ledger keeps its own order even if clocks went backwards,
+ * so one number per partition identifies exactly which records remain. `unread` has that number for partitions with
+ * more records than were passed in `ledgers`.
  */
 export function mergeConflicts(
   ledgers: readonly Iterable<ConflictEntry>[],

@@ -1,7 +1,10 @@
-/** Items by prefixes of keys. To find those of a key takes one look for each length that a prefix has, however many there are. */
+/**
+ * Maps key prefixes to items. Finding the items for a key takes one lookup per distinct prefix length, however many
+ * prefixes there are.
+ */
 export class PrefixTable<T> {
   readonly #byPrefix: Map<string, Set<T>> = new Map();
-  /** How many prefixes have that length. */
+  /** The number of prefixes of each length. */
   readonly #lengths: Map<number, number> = new Map();
 
   get lengthCount(): number {
@@ -24,12 +27,12 @@ export class PrefixTable<T> {
     else this.#lengths.delete(prefix.length);
   }
 
-  /** The items that were added under exactly this text. */
+  /** The items that were added under exactly this prefix. */
   at(prefix: string): ReadonlySet<T> | undefined {
     return this.#byPrefix.size === 0 ? undefined : this.#byPrefix.get(prefix);
   }
 
-  /** Of each prefix that `key` begins with, its items: the same set each time. */
+  /** One set of items for each prefix of `key`. A prefix always yields the same `Set` object. */
   of(key: string): readonly ReadonlySet<T>[] {
     const found: ReadonlySet<T>[] = [];
     for (const length of this.#lengths.keys()) {

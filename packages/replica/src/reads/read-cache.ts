@@ -4,7 +4,10 @@ import type { StateMachine } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
 import { WatchIndex, type Watched } from './watch-index.ts';
 
-/** The results that a node keeps, with their encodings. Beyond either limit, the least recently used ones are dropped. */
+/**
+ * The size of a node's cached results, including their encodings. Beyond this limit or `resultsMax`, the least recently
+ * used results are dropped.
+ */
 export const readCacheBytesMax: number = 32 * 1_024 * 1_024;
 const resultsMax = 1_024;
 /** A larger result would leave no room for its encodings. */
@@ -29,7 +32,7 @@ interface Slot {
   usedMs: number;
 }
 
-/** What all results depend on besides their keys. */
+/** The state and hash range of a partition. All results depend on these, in addition to their keys. */
 interface Source {
   readonly state: StateMachine;
   readonly modulus: number;
@@ -44,7 +47,7 @@ interface Source {
 export class ReadCache {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
-  /** The least recently used one first. */
+  /** The slots by name, least recently used first. */
   readonly #slots: Map<string, Slot> = new Map();
   readonly #byKeys: WatchIndex<Slot> = new WatchIndex();
   #sources: readonly Source[] = [];
@@ -87,7 +90,10 @@ export class ReadCache {
     };
   }
 
-  /** An object of at most `bytes` that collects facts about past revisions or log entries. No write makes those untrue. */
+  /**
+   * Returns a cached object of at most `bytes` that collects facts about past revisions or log entries. No write
+   * invalidates those facts.
+   */
   facts<Facts>(name: string, bytes: number, make: () => Facts): Facts {
     const slot = this.#use(name) ?? this.#add(name, null);
     if (slot.result === undefined) {

@@ -5,7 +5,10 @@ import { versionOf } from '../state/names.ts';
 import { withSubject } from '../writes/answers.ts';
 import type { Partition } from '../partition.ts';
 
-/** Answers what became of a write without quorum; `wait`: once it is decided, or when the time is over. */
+/**
+ * Responds with the state of a quorum-less write's receipt. With `wait`, it responds once the write is decided or the
+ * timeout expires.
+ */
 export function tellReceipt(
   partition: Partition,
   { dot, dotText }: { readonly dot: Dot; readonly dotText: string },
@@ -21,7 +24,8 @@ export function tellReceipt(
     const reason = record.reason === null ? {} : { reason: record.reason };
     answer({ kind: 'receipt', state: record.state, version: versionOf(record.stamp), timeout: false, ...reason });
   };
-  // The context alone does not tell: a region that is re-seeded takes another one's, which may not have come so far.
+  // Checking the causal context is not enough: a re-seeded region adopts another region's context, which may lack the
+  // dot.
   if (!wait || partition.context.has(dot) || partition.state.receipts.find(dot) !== null) return tell(false);
   partition.promotions.whenSettled(dotText, { run: () => tell(false), isOpen: asking.isOpen });
   const { turn } = partition;

@@ -129,7 +129,10 @@ export class ReplicaReads {
     );
   }
 
-  /** Sends a peer what its view lacks. Returns true if the peer will confirm that. */
+  /**
+   * Sends a peer the value and the pending writes that its view lacks. Returns true if the peer will confirm the
+   * repair.
+   */
   #sendRepair(node: NodeId, view: View, { key, copy, writes }: Newest): boolean {
     const { partition } = view;
     const missing = writes.filter((one) => !view.writes.some((theirs) => isSameWrite(one, theirs)));
@@ -139,7 +142,10 @@ export class ReplicaReads {
     return true;
   }
 
-  /** Sessions learn of a repaired value through marks, which a node of 0.3 would wait for in vain. */
+  /**
+   * Repairs this node's view. This needs a finalized cluster: sessions learn of a repaired value through marks, which a
+   * 0.3 node would never reach.
+   */
   #repair(partition: Partition, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
     const { id, state, readAhead, clock } = partition;
     if (this.#parts.places.isAway(id) || !isFinalized(this.#turn.versions.cluster)) return;

@@ -20,7 +20,7 @@ import { isWithin } from './narrowed.ts';
 import type { PageRoom } from './watch-state.ts';
 import { sharedEvents, Watcher, type News, type NewsOrigin, type WatchHost } from './watcher.ts';
 
-/** A page of news is larger than one of a replay, so that a watcher keeps up with the writes of a busy turn. */
+/** A page of live changes is larger than a replayed page, so that a watcher keeps up with the writes of a busy turn. */
 const newsPageBytes = 1_024 * 1_024;
 
 /** A page that takes several turns holds its events meanwhile, so only this many are under way at a time. */
@@ -37,8 +37,8 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
   isProgressDue = false;
   readonly #host: WatchHost;
   /**
-   * Changes up to this revision were sent, or are not wanted. A live watcher without news is at the latest revision at least, whatever
-   * this says, so that a write costs nothing for the watchers of other keys.
+   * Changes up to this revision were sent, or are not wanted. A live watcher with no queued changes is implicitly at
+   * the latest revision or beyond, so that a write costs nothing for the watchers of other keys.
    */
   #position: number;
   /** The page that is being replayed. */
@@ -66,7 +66,10 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     return !this.isReplaying;
   }
 
-  /** The news after `revision` will not come, and those that are queued or being replayed may be outdated. */
+  /**
+   * Falls back to replay, because live changes after `revision` will not be delivered, and queued or half-replayed
+   * changes may be outdated.
+   */
   restartAfter(revision: number): void {
     this.#pass(revision);
     this.#dropSteps();
@@ -153,7 +156,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     if (purged !== undefined) this.fallBack();
     this.#position = Math.max(this.#position, end - 1);
     if (shown.length === 0) return null;
-    // Only news are shared, and no compaction applies to them.
+    // Only live changes are shared between watchers, and no compaction applies to them.
     const form = this.operation.keysOnly === true ? 'keys' : 'values';
     const name = this.operation.previous === true ? `${form} and previous` : form;
     return this.#page(mapList(shown, name, (event) => this.#eventOf(event, compactedRevision)));

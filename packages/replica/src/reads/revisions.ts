@@ -15,7 +15,7 @@ export const severalCounters = {
   detail: 'each partition counts its own revisions, so this operation needs a region with one partition',
 } as const;
 
-/** Why the region cannot serve such an operation; null: it can, once its history has begun. */
+/** Returns the reason why the region cannot serve such an operation, or null if it can once its history has begun. */
 export function refusalOfRevisions({
   turn,
   regionState,

@@ -8,9 +8,9 @@ import { beyond, type Refusal } from '../turn/validate.ts';
 import type { Asker, WriteEnd } from '../writes/waiting-writes.ts';
 
 /**
- * Why the transaction would read too much; null: it does not. Its answer is one message, and every node keeps it until the client
- * has it. Judged by what the values take up now: once it is in the log, a transaction is the same on all nodes, whatever their
- * limits.
+ * Returns a refusal if the transaction would read more than `txnReadBytesMax`, and otherwise null. The limit exists
+ * because the response is one message, which every node keeps until the client has it. The check uses the current value
+ * sizes before the proposal: once in the log, a transaction must behave the same on all nodes, whatever their limits.
  */
 export function refusalOfReads(
   { then, otherwise }: Extract<WriteOperation, { kind: 'txn' }>,
@@ -27,7 +27,7 @@ export function refusalOfReads(
   };
   const bytesOf = (operations: readonly TxnOperation[]): number => {
     const reads = operations.filter(({ kind }) => kind === 'get');
-    // However large they are, so few cannot be too much.
+    // So few reads cannot exceed the limit, even with values of the maximum size.
     if (reads.length * valueBytesMax <= txnReadBytesMax) return 0;
     // A read returns the transaction's own write, which a small request can read hundreds of times.
     const written = new Map<string, number>();
@@ -45,8 +45,9 @@ export function refusalOfReads(
 }
 
 /**
- * A transaction that only reads has its place in the log like others, but what it read is not kept for a retry where that is much: a
- * retry reads anew, after all that was committed when it came.
+ * Makes the retry of a read-only transaction read again if its result is no longer stored. Such a transaction goes
+ * through the log like any other, but a large result is not kept for retries. The new read sees everything that was
+ * committed when the retry arrived.
  */
 export function readAnewIfForgotten(
   partition: Pick<Partition, 'heldKeys' | 'state' | 'turn'>,

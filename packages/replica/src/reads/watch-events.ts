@@ -11,14 +11,14 @@ export interface WatchTarget extends Narrowed {
   readonly prefix: boolean;
 }
 
-/** What an event counts for beside its key and value. */
+/** The size that an event counts for in addition to its key and value. */
 export const eventOverheadBytes = 64;
 
 export function eventBytes({ key, value, view }: WatchEvent): number {
   return key.length + (value?.length ?? 0) + contentBytes(view ?? null);
 }
 
-/** null: there is no such key. */
+/** Returns null if the key does not exist. */
 export function eventOf(key: string, value: Value | null): WatchEvent | null {
   const view = viewOf(value);
   return value === null || view === null ? null : { key, version: stampToText(valueStamp(value)), ...split(view) };

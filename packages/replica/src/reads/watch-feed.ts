@@ -14,8 +14,9 @@ export interface FeedRange {
 }
 
 /**
- * Where this node has the changes of `partition` from entry `first` on, oldest first; null: it no longer has them all. A partition that came
- * of a split continues the indices of its parent, whose feed keeps the changes from before the split.
+ * Locates the changes of `partition` from entry `first` on, oldest first. Returns null if this node no longer has them
+ * all. A partition created by a split continues the indices of its parent, whose feed keeps the changes from before the
+ * split.
  */
 export function feedRanges(partitions: readonly Partition[], partition: Partition, first: number): FeedRange[] | null {
   const { roots } = partition.turn.slices;
@@ -36,7 +37,10 @@ export function feedRanges(partitions: readonly Partition[], partition: Partitio
   return [{ source, first, last }, ...ranges];
 }
 
-/** The changes in `ranges` to the watched keys of `partition`, by log entry. It skips the entries in `quiet`, and adds to those. */
+/**
+ * Yields the changes in `ranges` to the watched keys of `partition`, by log entry. `quiet` lists the entries known to
+ * have no such changes: the scan skips them, and adds those that it finds.
+ */
 export function* readFeed(
   partition: Partition,
   ranges: readonly FeedRange[],

@@ -28,7 +28,7 @@ export class WatchIndex<T> {
     else table.delete(watched.key, item);
   }
 
-  /** One set for each key, prefix or interval that includes `key`: the same set each time. */
+  /** One set for each key, prefix or interval that includes `key`. Each of them always yields the same `Set` object. */
   of(key: string): readonly ReadonlySet<T>[] {
     const ofKey = this.#byKey.at(key);
     const ofPrefixes = this.#byPrefix.of(key);
@@ -51,7 +51,7 @@ interface Group<T> extends Required<KeyInterval> {
 
 /** An interval tree in a sorted array: the root of each part of the array is its middle element. */
 class IntervalTable<T> {
-  /** By start, then by end. */
+  /** Sorted by start, then by end. */
   readonly #groups: Group<T>[] = [];
   #isReachKnown = true;
 

@@ -10,25 +10,31 @@ import { isWithin } from './narrowed.ts';
 import type { ReadCache } from './read-cache.ts';
 import { belongsTo, eventBytes, eventOf, eventOverheadBytes, type WatchTarget } from './watch-events.ts';
 
-/** How much more fits in a page. */
+/** The remaining capacity of a page. */
 export interface PageRoom {
   events: number;
   bytes: number;
 }
 
-/** A page of a state, and how far it moves a watch on. */
+/** A cached page of a state, and how far it advances a watch. */
 interface StatePage {
   readonly events: readonly WatchEvent[];
-  /** Of the partitions that were unsent before it: how many it has begun or continued, and how many it has completed. */
+  /**
+   * The number of previously unsent partitions that the page has begun or continued. `completedCount` is the number
+   * that it has completed.
+   */
   readonly enteredCount: number;
   readonly completedCount: number;
   readonly after: string | null;
 }
 
-/** What a key held before a change; `event` null: it did not exist. */
+/** A key's value before a change. `event` is null if the key did not exist. */
 interface Overwritten {
   readonly event: WatchEvent | null;
-  /** Of the event's value. Only an overwritten value has it, because a purge keeps the current one. */
+  /**
+   * The timestamp of the event's value, to detect a purge. Only an overwritten value needs it, because a purge keeps
+   * the current value.
+   */
   readonly stamp?: Stamp | undefined;
   readonly bytes: number;
   users: number;
@@ -63,11 +69,11 @@ export class OverwrittenValues {
 export class WatchState {
   /** By partition: the index at which it is sent. */
   readonly positions: CursorPositions;
-  /** Of the overwritten values that this watch retains. */
+  /** The size of the overwritten values that this watch retains. */
   retainedBytes = 0;
   readonly #target: WatchTarget;
   readonly #shared: OverwrittenValues;
-  /** The first one is being read, once it has a position. */
+  /** The partitions that are not completely sent. The first one is being read, once it has a position. */
   readonly #unsent: Partition[];
   readonly #overwritten: Map<string, Overwritten> = new Map();
   /** The last key read from the first partition; null: all were read. */
@@ -88,7 +94,7 @@ export class WatchState {
     return this.#unsent.length === 0;
   }
 
-  /** Some of the partition was sent, and not all. */
+  /** True if the partition is partly sent. */
   isReading({ id }: Partition): boolean {
     return this.#unsent[0]?.id === id && this.positions[id] != null;
   }
@@ -104,7 +110,7 @@ export class WatchState {
   /** Returns null if the state cannot be completed, because one of its values was purged meanwhile. */
   nextPage(room: PageRoom, cache: ReadCache): readonly WatchEvent[] | null {
     if (this.#overwritten.size > 0) return this.#readPage({ ...room });
-    // The rest of the state is the current one, so it is the same for all watches that have come this far.
+    // The rest of the state is current, so the page is the same for all watches at this position.
     const { key, prefix, within } = this.#target;
     const unsent = this.#unsent.map(({ id }) => id);
     const name = JSON.stringify(['state', key, prefix, within, unsent, this.#after, room.events, room.bytes]);
@@ -147,7 +153,7 @@ export class WatchState {
     for (const key of this.#overwritten.keys()) this.#release(key);
   }
 
-  /** The rest of the partition. A key counts as sent only when the caller asks for the next one. */
+  /** Yields the rest of the partition. A key counts as sent only when the caller requests the next one. */
   *#read(partition: Partition): Iterable<Pick<Overwritten, 'event' | 'stamp' | 'bytes'>> {
     const { state } = partition;
     const { key: watched, prefix, within = [watched] } = this.#target;

@@ -10,14 +10,19 @@ import type { PageRoom } from './watch-state.ts';
 export interface News<Event> {
   readonly events: Event[];
   bytes: number;
-  /** The events of the last pages that ended with these news; null: they have only one watcher. */
+  /**
+   * The event arrays of the latest pages that ended with these changes, or null if the changes have only one watcher.
+   */
   readonly pages: (readonly unknown[])[] | null;
 }
 
 /** Watchers of the same keys have different pages only if their rights, options or backlogs differ. */
 const sharedPagesMax = 4;
 
-/** The array that another watcher's page has for exactly these events, or else `events`. `news` are those that they come from. */
+/**
+ * Returns the array that another watcher's page has for exactly these events, or else `events`. `news` is the source of
+ * the events.
+ */
 export function sharedEvents<Event>(events: readonly Event[], news: readonly News<unknown>[]): readonly Event[] {
   const pages = news.at(-1)?.pages ?? null;
   if (pages === null) return events;
@@ -33,7 +38,7 @@ function areIdentical(a: readonly unknown[], b: readonly unknown[]): boolean {
   return true;
 }
 
-/** The log entry that some news come from. */
+/** The log entry that produced a `News`. */
 export interface NewsOrigin {
   readonly partition: PartitionId;
   readonly index: number;
@@ -43,12 +48,12 @@ export interface NewsOrigin {
 
 export type Page = WatchPage | ChangesAnswer;
 
-/** The engine, as its watchers see it. */
+/** The interface that `Watches` offers to its watchers. */
 export interface WatchHost {
   readonly turn: Turn;
   readonly partitions: readonly Partition[];
   readonly cache: ReadCache;
-  /** The watchers that are in the middle of a page of their replay. They keep this set themselves. */
+  /** The watchers that are partway through building a replayed page. They add and remove themselves. */
   readonly replaying: Set<Watcher<unknown>>;
   /** The watcher has something to send. */
   wake(watcher: Watcher<unknown>): void;
@@ -57,14 +62,19 @@ export interface WatchHost {
 }
 
 /**
- * One open watch. A live watcher gets the news of each log entry from the engine, and any other one catches up from its own source.
- * Subclasses supply that source and the form of a page; the engine decides when a page is sent.
+ * One open watch. A live watcher gets the changes of each log entry from `Watches`, and any other watcher catches up by
+ * replaying its own source. Subclasses supply that source and the page format, and `Watches` decides when a page is
+ * sent.
  */
 export abstract class Watcher<Event> {
   readonly handle: RequestHandle;
+  /** The live changes that are queued for sending, oldest first. */
   news: News<Event>[] = [];
   newsBytes = 0;
-  /** The source has changes after the watcher's position that are not in `news`; new ones join them there. */
+  /**
+   * The source has changes after the watcher's position that are not in `news`. New changes are then read from the
+   * source too.
+   */
   isReplaying = true;
   /** The next page is sent even without events. The first one is, because it carries the position. */
   isReportDue = true;
@@ -81,13 +91,13 @@ export abstract class Watcher<Event> {
     return this.isReportDue || this.isReplaying || this.news.length > 0;
   }
 
-  /** Gives up the news, which the source still has. */
+  /** Drops the queued changes and switches to replay, because the source still has them. */
   fallBack(): void {
     this.takeNews();
     this.isReplaying = true;
   }
 
-  /** Removes the oldest news, until they reach `bytesMax`. */
+  /** Removes and returns the oldest queued changes, until their size reaches `bytesMax`. */
   protected takeNews(bytesMax: number = Number.POSITIVE_INFINITY): News<Event>[] {
     let count = 0;
     let bytes = 0;
@@ -99,7 +109,7 @@ export abstract class Watcher<Event> {
   /** The partition can hold a watched key. */
   abstract isSource(partition: Partition): boolean;
 
-  /** True if the watcher takes the news of this entry. */
+  /** True if the watcher queues the changes of this entry. */
   abstract accepts(origin: NewsOrigin): boolean;
 
   /** null: there is nothing to send yet, or the watch has ended. */

@@ -11,7 +11,7 @@ const count: Operation = {
 };
 const remove: Operation = { kind: 'delete', key: 'k', consistent: true };
 
-/** What the last event that a watch of `k` was told says of it. */
+/** Describes the last event that a watch of `k` received. */
 function lastTold(answers: readonly WatchAnswer[]): string {
   const last = answers.flatMap(({ events }) => events).at(-1);
   if (last?.view !== undefined && last.view !== null) return last.view.type;

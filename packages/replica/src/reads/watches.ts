@@ -17,12 +17,15 @@ import { WatchIndex } from './watch-index.ts';
 import { OverwrittenValues } from './watch-state.ts';
 import { awaitsReady, type News, type NewsOrigin, type Page, type Watcher } from './watcher.ts';
 
-/** A page of the current state, or of the changes that a watcher missed. */
+/** Limits for a page of the current state, or of the changes that a watcher missed. */
 const pageEventsMax = 500;
 const pageBytesMax = 256 * 1_024;
-/** More than one turn produces. A watcher with a larger backlog replays it instead. */
+/** A watcher with a larger backlog drops it and replays the changes instead. One turn produces less than this. */
 const newsBytesMax = 8 * 1_024 * 1_024;
-/** So does a watcher whose client has had no room for this long. All stalled watchers together thus hold only the latest writes. */
+/**
+ * A watcher whose client has had no room for this long also falls back to replay. All stalled watchers together thus
+ * hold only the latest writes.
+ */
 const stalledAfterMs = 1_000;
 /** An idle watch that serves another node reports its position after so many entries, while the feed can still resume it from there. */
 const progressEveryEntries = 1_000;
@@ -36,10 +39,10 @@ const stateTooSlow: Answer = errorAnswer(
 
 const replicaGone: Answer = errorAnswer('NO_LEADER', 'the node has left the region: start the watch on another one');
 
-/** The news of one log entry, by the set of watchers that gets them. */
+/** The changes of one log entry, by the set of watchers that gets them. */
 type NewsByGroup<Event> = Map<ReadonlySet<Watcher<Event>>, News<Event>>;
 
-/** How far the watchers of revisions have been told of the history. */
+/** The point in the history up to which changes were offered to the watchers of revisions. */
 interface HistoryMark {
   readonly revision: number;
   /** Changes when history is switched on or off, the region is restored, or a value is purged. */
@@ -47,8 +50,9 @@ interface HistoryMark {
 }
 
 /**
- * The engine of all watches of this node's partitions: it finds the watchers of each change, queues their news, sends pages while the
- * turn has time, and holds back the pages of slow clients. `FeedWatcher` serves `watch`, and `RevisionWatcher` serves `changes`.
+ * The engine of all watches of this node's partitions: it finds the watchers of each change, queues the change for
+ * them, sends pages while the turn has time, and holds back the pages of slow clients. `FeedWatcher` serves `watch`,
+ * and `RevisionWatcher` serves `changes`.
  */
 export class Watches {
   readonly #turn: Turn;
@@ -58,7 +62,7 @@ export class Watches {
   readonly #ofFeed: WatchIndex<FeedWatcher> = new WatchIndex();
   readonly #ofRevisions: WatchIndex<RevisionWatcher> = new WatchIndex();
   readonly #due: Set<Watcher<unknown>> = new Set();
-  /** Watchers that got news while they waited for their client. */
+  /** Watchers that queued changes while they waited for their client. */
   readonly #backedUp: Set<Watcher<unknown>> = new Set();
   readonly #periodic: Set<RevisionWatcher> = new Set();
   readonly #contact: LeaderContact = new LeaderContact((partition) => {
@@ -207,7 +211,10 @@ export class Watches {
     if (this.#ofRevisions.all.size > 0 && partition.id === 0) this.#offerRevisions(partition, batch);
   }
 
-  /** A snapshot replaced the state: changes in between were not seen here. */
+  /**
+   * Handles a snapshot that replaced the partition's state. This node has not seen the changes that the snapshot
+   * skipped.
+   */
   installed(partition: Partition): void {
     for (const watcher of this.#ofFeed.all) watcher.installed(partition);
     if (partition.id === 0) this.#restartRevisions(partition);

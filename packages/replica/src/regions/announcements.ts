@@ -7,12 +7,15 @@ import type { Announcement } from '../turn/announcement.ts';
 import type { LinkMessage } from './link-message.ts';
 
 const announceEveryMs = 1_000;
-/** A change is announced at once, but not more often than this. */
+/** A change is announced immediately, but at most once in this interval. */
 const lookEveryMs = 20;
 
 export type AnnouncementMessage = Extract<LinkMessage, { kind: 'announcement' | 'pull' }>;
 
-/** A partition's leader announces its region's versions to the other regions, and passes theirs on to all nodes of its own. */
+/**
+ * Runs on a partition's leader. It announces this region's versions to the other regions, and passes theirs on to all
+ * nodes of this region.
+ */
 export class Announcements {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;

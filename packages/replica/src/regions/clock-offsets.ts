@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 
-/** The other region's wall clock, less this node's monotonic clock, was between these bounds at `atMs`. */
+/** The other region's wall clock minus this node's monotonic clock was between these bounds at `atMs`. */
 interface Bounds {
   readonly lowMs: number;
   readonly highMs: number;

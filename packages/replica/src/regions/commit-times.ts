@@ -12,11 +12,12 @@ const resolutionMs = 100;
 const marksMax = 1_024;
 
 /**
- * When the entries of this region's log were committed, by the leader's clock. The timestamps in the entries do not tell: the delete
- * that ends a lease is as old as the deleted value. They serve only for entries that this process did not apply itself.
+ * Records when the entries of this region's log were committed, by the leader's clock. The timestamps in the entries
+ * are unreliable for this, because the delete that ends a lease is as old as the deleted value. They are used only for
+ * entries that this process did not apply itself.
  */
 export class CommitTimes {
-  /** The marks describe this state, which a snapshot or a split replaces, and this log. */
+  /** The marks describe this state and the log `#origin`. A snapshot or a split replaces the state. */
   #state: StateMachine | null = null;
   #origin = 0;
   #head = 0;
@@ -52,7 +53,10 @@ export class CommitTimes {
     this.#marks = this.#marks.filter((mark, at) => at % 2 === 0 || at >= marksMax / 2 || needed.has(mark));
   }
 
-  /** Null if the entry was committed before this process started and has since been dropped from the log. */
+  /**
+   * Returns the entry's commit time, or null if it was committed before this process started and has since been dropped
+   * from the log.
+   */
   of(state: StateMachine, sequence: number): number | null {
     this.follow(state);
     const mark = this.#markOf(sequence);

@@ -4,8 +4,9 @@ import { covers, type Positions } from '../state/regions/region-record.ts';
 import type { Comparison, Exchange } from './exchange.ts';
 
 /**
- * The leader's comparisons with the regions in `header.uncompared`. Equal digests settle one, but digests can be compared only at equal
- * positions, which regions under load never have. The leader then compares the keys.
+ * Schedules the leader's comparisons with the regions in `header.uncompared`, which may have discarded writes that this
+ * region kept. Equal digests complete a comparison, but digests can be compared only at equal positions, which regions
+ * under load never have. The leader then compares the keys.
  */
 export class Comparisons {
   readonly #partition: PartitionCore;
@@ -24,7 +25,7 @@ export class Comparisons {
     this.#equalAt.clear();
   }
 
-  /** The region has reported the same positions and the same digest as this one has. */
+  /** Handles a heartbeat with the same positions and the same digest as this region. */
   heardEqual(region: RegionId): void {
     const index = this.#partition.state.header.uncompared?.get(region);
     if (index !== undefined) this.#partition.proposals.proposeOwn({ kind: 'compared', region, index });
@@ -33,8 +34,8 @@ export class Comparisons {
   }
 
   /**
-   * The positions of merged values are never reached if their region was lost during the merge. Once all other regions have those values
-   * too, sessions need not wait for the positions.
+   * The positions of merged values are never reached if their region was lost during the merge. Once all other regions
+   * have those values too, sessions need not wait for the positions.
    */
   #noteShared(region: RegionId): void {
     const { state, proposals } = this.#partition;
@@ -45,7 +46,10 @@ export class Comparisons {
       proposals.proposeOwn({ kind: 'aheadShared', index });
   }
 
-  /** The region has reported other positions. It can judge this region's values once it has applied the writes that made them. */
+  /**
+   * Handles a heartbeat with different positions. The comparison starts once that region has applied the writes behind
+   * this region's values.
+   */
   heard(region: RegionId, positions: Positions): void {
     const { state, turn } = this.#partition;
     const index = state.header.uncompared?.get(region);

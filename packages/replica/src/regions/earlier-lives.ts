@@ -7,19 +7,26 @@ import type { OriginPosition } from '../state/regions/region-log.ts';
 /** A region that starts empty normally learns its cluster version within a second. */
 const finalizeWaitMsMax = 3_000;
 
-/** True while a skip of revisions should wait. Only a finalized partition skips past an earlier life that had itself skipped some. */
+/**
+ * True while a skip of revisions should wait for finalization. Only a finalized partition skips past an earlier
+ * incarnation that had itself skipped revisions.
+ */
 export function awaitsFinalization({ state, turn }: PartitionCore, sinceMs: number): boolean {
   const isExpected = turn.versions.lineage !== 'upgraded' || isFinalized(turn.versions.cluster);
   return isExpected && !isFinalized(state.header.clusterVersion) && turn.now.monoMs - sinceMs < finalizeWaitMsMax;
 }
 
 /**
- * A rebuilt region counts its revisions from 1 again, while etcd and Consul clients resume their watches from revisions of its earlier
- * life. It skips those revisions once another region reports that life, so these watches end as compacted (I16).
+ * A rebuilt region counts its revisions from 1 again, while etcd and Consul clients resume their watches from revisions
+ * of its earlier incarnation. This class skips those revisions once another region reports that incarnation's log, so
+ * these watches end as compacted (I16).
  */
 export class EarlierLives {
   readonly #partition: PartitionCore;
-  /** The logs of this region that others had before this replica did. Followers keep them too, because the leader can change. */
+  /**
+   * Logs of this region that other regions reported before this replica knew them. Followers track them too, because
+   * the leader can change.
+   */
   readonly #reported: Set<ReplicaId> = new Set();
   #dueSinceMs: number | null = null;
   #proposedMs = Number.NEGATIVE_INFINITY;
@@ -28,7 +35,7 @@ export class EarlierLives {
     this.#partition = partition;
   }
 
-  /** `positions` come from another region's heartbeat. */
+  /** Records the positions in another region's heartbeat. */
   heard(positions: readonly OriginPosition[]): void {
     const { state, turn, config } = this.#partition;
     if (isJoining(config)) return;

@@ -10,7 +10,7 @@ import type { Flow } from '../turn/pace.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 import { encodeExchanged } from '../state/values/attributes.ts';
 
-/** One page of an answer: keys looked at, and how much of them was decoded for that; keys told. */
+/** Limits for one response page: keys scanned, bytes decoded during the scan, keys returned and purges returned. */
 const scanCountMax = 20_000;
 const scanBytesMax = 512 * 1_024;
 const keyCountMax = 2_000;
@@ -18,14 +18,17 @@ const purgeCountMax = 128;
 
 type ValuesAsk = Extract<LinkMessage, { kind: 'valuesAsk' }>;
 
-/** The pages of values that a region was told. Asking for another one acknowledges the last. */
+/**
+ * Flow control for the pages of values sent to one region. A request for the next page acknowledges the previous one.
+ * `count` is the number of pages sent, and `asked` the latest request.
+ */
 interface Told {
   readonly flow: Flow;
   count: number;
   asked: ValuesAsk | null;
 }
 
-/** The other side of a state exchange: answers what another region asks, from the state as it is. */
+/** The responding side of anti-entropy (see `Exchange`): serves another region's requests from the current state. */
 export class ExchangeAnswers {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
@@ -86,7 +89,7 @@ export class ExchangeAnswers {
     const told: Told = this.#told.get(from) ?? { flow: pace.flow(), count: 0, asked: null };
     this.#told.set(from, told);
     const isRepeated = told.asked?.exchange === message.exchange && told.asked.keys[0] === message.keys[0];
-    // It is on its way.
+    // The response to this request is still in flight.
     if (isRepeated && told.flow.isOnItsWay(monoMs)) return;
     told.flow.arrived(told.count, monoMs);
     told.asked = message;
@@ -114,7 +117,7 @@ export class ExchangeAnswers {
   }
 }
 
-/** A page of the keys above `after`: those of these buckets, and tombstones. */
+/** Reads a page of the keys after `after`: the keys in these buckets, and the tombstones of all buckets. */
 function readKeys(
   partition: PartitionCore,
   after: string,

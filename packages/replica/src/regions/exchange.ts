@@ -21,13 +21,13 @@ import { decodeExchanged } from '../state/values/attributes.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { LogReceiver } from './log-receiver.ts';
 
-/** Values in one command, which may all have to be decoded: some ten milliseconds of work. */
+/** The size of the values in one command. Decoding all of them takes about ten milliseconds. */
 const commandBytesMax = 128 * 1_024;
-/** To look at a key that the other side lacks is as much work as so many of those bytes. */
+/** Checking a key that the other region lacks counts as this many bytes of a command. */
 const lookBytes = 64;
-/** Own keys that are looked through for one page. */
+/** The number of local keys that are scanned for one page. */
 const scanCountMax = 20_000;
-/** An exchange that does not come along is given up; the reason for it will show again. */
+/** An exchange that makes no progress for this long is abandoned. The condition that started it will start another. */
 const giveUpMs = 20_000;
 
 type Digests = Extract<LinkMessage, { kind: 'digests' }>;
@@ -41,31 +41,38 @@ export interface Comparison {
   readonly positions: Positions;
 }
 
+/** The progress of one exchange (one run of anti-entropy) with the region `with`. */
 interface Running {
-  /** Names the questions, so that late answers to earlier ones are known for what they are. */
+  /** Identifies the exchange in its requests, so that late responses to an earlier exchange are ignored. */
   number: number;
   readonly with: RegionId;
-  /** False: the values are merged, as each side has applied every delete that the other one has forgotten. */
+  /**
+   * True for a join, which uses causal-context merge. The legacy merge instead assumes that each region has applied
+   * every delete whose tombstone the other has collected.
+   */
   readonly isJoin: boolean;
-  /** null: the exchange is to replace log entries, or to repair a mismatch of digests. */
+  /** Null if the exchange replaces missing log entries or repairs a digest mismatch. */
   readonly comparison: Comparison | null;
   /** A comparison merges a page only after this region has applied the logs this far. */
   pagePositions: Positions;
   digests: Digests | null;
-  /** Those that differ; null: not compared yet. */
+  /** The buckets whose digests differ, or null before the digests are compared. */
   buckets: readonly number[] | null;
-  /** The other region's purges were taken up to this key; null: all of them, or none are needed. */
+  /** The other region's purges were fetched up to this key. Null if all were fetched, or none are needed. */
   purgesAfter: string | null;
-  /** Keys were compared up to here. */
+  /** Keys were compared up to this key. */
   after: string;
-  /** null: this was the last page. */
+  /** The key after which the next page starts, or null on the last page. */
   next: string | null;
-  /** Keys of the page whose values are wanted. */
+  /** The keys of the current page whose values must still be fetched. */
   wanted: string[];
-  /** Commands that the leader's queue did not take. */
+  /** Commands that the leader's proposal queue has not accepted yet. */
   queued: Uint8Array[];
   askedMs: number;
-  /** So long an answer may take before it is asked for again: on a slow line each would come twice. */
+  /**
+   * The time until a request is repeated. It adapts to the link, because a slow link would otherwise carry each
+   * response twice.
+   */
   patienceMs: number;
   progressMs: number;
   readonly sinceMs: number;
@@ -79,16 +86,19 @@ interface ExchangeParts {
 }
 
 /**
- * Anti-entropy (docs/internals/replication.md): the leader compares digests with another region's, then keys of the buckets that
- * differ, and merges the values of the keys that differ. At the end everything that the other region had applied when it
- * began is here, so its positions and context are adopted. Pulls only: the other region does the same the other way.
- * Tombstones come from all buckets: they count as nothing in the sums, and the entries that made them are skipped.
+ * The requesting side of anti-entropy (docs/internals/replication.md). In one run, an *exchange*, the leader compares
+ * digests with another region, then the keys of the differing buckets, and merges the values of the differing keys. At
+ * the end this region has everything that the other had applied at the start, so it adopts that region's positions and
+ * causal context. An exchange only pulls, and the other region runs its own. Tombstones are fetched from all buckets,
+ * because digests do not cover them and the log entries that created them are skipped.
  *
- * A join also looks at the keys that the other side lacks, and holds back the entries that it has applied: r2's x might come after its page,
- * on which r1 has deleted and forgotten it.
+ * A *join* is an exchange with causal-context merge. It also examines the keys that the other region lacks, and holds
+ * back the log entries that the other region has applied. Otherwise r2's write of x could arrive after the page for x,
+ * although r1 has deleted x and collected the tombstone.
  *
- * A comparison is a join that only looks for values which the other region has discarded. The logs keep flowing, each page waits for
- * the entries that it reflects, and nothing is adopted. It therefore reveals no write early, and no part of a transaction.
+ * A *comparison* is a join that only looks for values which the other region has discarded. The logs keep flowing, each
+ * page waits for the entries that it reflects, and nothing is adopted. It therefore reveals no write early, and no part
+ * of a transaction.
  */
 export class Exchange {
   readonly #partition: PartitionCore;
@@ -110,20 +120,20 @@ export class Exchange {
     return this.#running !== null;
   }
 
-  /** Nothing happens if one is under way, or what the last one merged may not have been applied yet. */
+  /** Starts an exchange, unless another is running or the merges of the last one may not have been applied yet. */
   begin(region: RegionId): void {
     const { turn } = this.#partition;
     const { monoMs } = turn.now;
     const { linkRetryMs } = turn.options.timing;
-    // A comparison may be waiting for the entries that this exchange replaces.
+    // A comparison is interrupted, because it may be waiting for the entries that this exchange replaces.
     const before = this.#running?.comparison === null ? this.#running : null;
-    // Who has not answered may not be able to.
+    // A region that has not sent its digests may be unable to, so another region can take over.
     const givesWay = before?.digests === null && region !== before.with && monoMs - before.sinceMs > 5 * linkRetryMs;
     if (before !== null ? !givesWay : monoMs - this.#finishedMs < linkRetryMs) return;
     this.#start(region, null);
   }
 
-  /** Returns false if the comparison cannot begin now. */
+  /** Starts a comparison. Returns false if it cannot start yet. */
   compare(region: RegionId, comparison: Comparison): boolean {
     if (this.#running !== null || !goesByNames(this.#partition.state.header)) return false;
     this.#start(region, comparison);
@@ -170,7 +180,7 @@ export class Exchange {
     if (running === null || running.with !== from || running.number !== message.exchange) return;
     if (message.kind === 'purges') return this.#onPurges(running, message);
     if (running.digests !== null && !isAtLeast(message.positions, running.digests.positions)) {
-      // That state was put back meanwhile: what it was known to hold is not in what it tells now.
+      // The other region was restored from a backup meanwhile, so its pages are older than its digests.
       return this.clear();
     }
     switch (message.kind) {
@@ -188,7 +198,8 @@ export class Exchange {
     if (running === null) return;
     const { now } = this.#partition.turn;
     const { regions, header } = this.#partition.state;
-    // From then on nothing waits for that region, or for this one: what it told may be forgotten before it is merged.
+    // Stop if the merge rule has changed, or if the other region was evicted: tombstone collection no longer waits for
+    // it, and could overtake the merge of its pages.
     if (regions.isOut(running.with) || running.isJoin !== goesByNames(header)) return this.clear();
     if (running.queued.length > 0) return this.#drain(running);
     if (now.monoMs - running.progressMs > giveUpMs) this.clear();
@@ -223,7 +234,7 @@ export class Exchange {
 
   #onDigests(running: Running, message: Digests): void {
     if (running.digests !== null) return;
-    // The sums are a view of a frame.
+    // Copy the digests, because they are a view into the received frame.
     running.digests = { ...message, sums: message.sums.slice() };
     const { comparison } = running;
     const positions = positionMap(message.positions);
@@ -243,7 +254,7 @@ export class Exchange {
     if (running.isJoin && (!this.#logReceiver.isAtRest || state.header.term !== currentTerm)) return;
     running.buckets = state.values.digests.differing(sums);
     if (running.buckets === null) return this.clear();
-    // The purges come after the digests, so they include those of every log entry that the exchange skips.
+    // Purges are fetched after the digests, so they include the purges of every log entry that the exchange skips.
     if (running.comparison === null) running.purgesAfter = '';
     this.#goOn(running);
   }
@@ -262,7 +273,7 @@ export class Exchange {
     const { after, keys, next } = page;
     const { buckets } = running;
     if (buckets === null || running.wanted.length > 0 || running.queued.length > 0 || after !== running.after) return;
-    // A page that ends before it begins would never end.
+    // Ignore a page that does not advance, because the exchange would never finish.
     if (next !== null && compareText(next, after) <= 0) return;
     running.next = next;
     running.wanted = keys
@@ -273,7 +284,7 @@ export class Exchange {
       const own = ownKeys(this.#partition, { after, until: next, buckets: new Set(buckets) });
       const lacking = own.keys.filter((key) => !theirs.has(key));
       if (own.until !== next) {
-        // This side has far more keys there: the rest of the page is asked for again.
+        // This region has far more keys in the page's range, so the rest of the page is requested again.
         running.next = own.until;
         running.wanted = running.wanted.filter((key) => compareText(key, own.until ?? key) <= 0);
       }
@@ -289,24 +300,27 @@ export class Exchange {
 
   #onValues(running: Running, page: Extract<LinkMessage, { kind: 'values' }>): void {
     const { values, positions, fields } = page;
-    // This partition could not store their attributes. It asks again, and has usually been finalized by then.
+    // This partition could not store the values' attributes. It repeats the request, and has usually been finalized by
+    // then.
     if ((fields?.release ?? 0) > this.#partition.state.header.clusterVersion.release) return;
     if (values.length === 0 || values.some(({ key }, index) => key !== running.wanted[index])) return;
-    // Read before what that region has reported since: what was deleted may be forgotten here on its word. It is asked again.
+    // The page predates that region's latest report, on which this region may have collected tombstones. The request is
+    // repeated.
     if (!running.isJoin && !this.#partition.state.regions.isCovered(running.with, takenPositions(positions))) return;
     // The legacy merge could bring back a key whose tombstone was collected. A join follows the switch.
     if (!running.isJoin && isSwitchDue(this.#partition)) return this.clear();
     running.wanted = running.wanted.slice(values.length);
     running.merged += values.filter(({ value }) => value !== null).length;
-    // Not those of the digests: a tombstone among the values may be of an entry that comes after them.
     const isWanted = ({ value }: Given[number]): boolean =>
       running.comparison === null || value === null || !this.#isRecentRegister(running, decodeExchanged(value).value);
+    // Use the page's positions and not those of the digests, because a tombstone among the values may come from a later
+    // entry.
     this.#queue(running, values.filter(isWanted), page);
     this.#moved(running);
     this.#drain(running);
   }
 
-  /** Makes commands of the values, each of which takes little time. */
+  /** Splits the values into commands that are each quick to apply, and queues them. */
   #queue(
     running: Running,
     given: Given,
@@ -364,7 +378,7 @@ export class Exchange {
 
   #adopt(running: Running, digests: Digests): void {
     this.clear();
-    // Behind the merges in the same log: whoever applies this has applied them.
+    // This command follows the merges in the Raft log, so a replica that applies it has applied them too.
     const adopt = commandBytes({
       kind: 'adopt',
       origins: digests.positions,
@@ -382,6 +396,7 @@ export class Exchange {
     this.#onAdopted();
   }
 
+  /** Records progress, and adapts the retry timeout to the last round trip. */
   #moved(running: Running): void {
     const { now, options } = this.#partition.turn;
     running.progressMs = now.monoMs;
@@ -395,14 +410,18 @@ export class Exchange {
     return own !== undefined && !isTombstone(own) && !this.#isRecentRegister(running, own);
   }
 
-  /** Such a register wins or loses alike in all regions. Merging an earlier state of it would record a conflict that never happened. */
+  /**
+   * True for a register that is newer than every collected tombstone. It wins or loses alike in all regions, and
+   * merging an earlier state of it would record a conflict that never happened.
+   */
   #isRecentRegister({ digests }: Running, value: Value): boolean {
     const collected = stampMax(this.#partition.state.header.collected, digests?.collected ?? stampZero);
     return value.parts.every(({ type }) => type === 'register') && compareStamps(valueStamp(value), collected) > 0;
   }
 
   #differs(key: string, digest: Digest): boolean {
-    // A tombstone: the value that it deleted may still be on its way here, and be newer than the local one.
+    // A zero digest is a tombstone. The value that it deleted may still be in flight to this region, and be newer than
+    // the local value.
     if (digest.high === 0 && digest.low === 0) return true;
     const own = this.#partition.state.read(key);
     if (own === null) return true;
@@ -428,7 +447,10 @@ function positionMap(positions: readonly OriginPosition[]): Map<ReplicaId, numbe
   return new Map(positions.map(({ origin, applied }) => [origin, applied] as const));
 }
 
-/** Keys of these buckets above `after`, up to `until` (null: to the end), or as far as the answer says. */
+/**
+ * The local keys in these buckets after `after`, up to `until` (null for no limit). At the scan limit, the returned
+ * `until` is the last key scanned.
+ */
 function ownKeys(
   { state }: PartitionCore,
   { after, until, buckets }: { after: string; until: string | null; buckets: ReadonlySet<number> },

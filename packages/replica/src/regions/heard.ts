@@ -4,6 +4,7 @@ import type { LinkMessage } from './link-message.ts';
 
 type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
 
+/** A region's latest heartbeat, which arrived at `atMs`. */
 interface Told {
   readonly heartbeat: Heartbeat;
   readonly positions: ReadonlyMap<ReplicaId, number>;
@@ -12,13 +13,13 @@ interface Told {
   readonly firstPositions: ReadonlyMap<ReplicaId, number>;
 }
 
-/** A region that has not told anything for this long is not asked for anything. */
+/** A region that has sent no heartbeat for this long is not used as a source. */
 const freshMs = 3_000;
 
-/** What the regions told of themselves last, as one node knows it. */
+/** The latest heartbeat that this node has received from each other region, for one partition. */
 export class Heard {
   readonly #byRegion: Map<RegionId, Told> = new Map();
-  /** When an entry was first known of that is not applied yet, by origin. */
+  /** By origin, the reported log lengths and when each was first reported. They measure the replication lag. */
   readonly #behind: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
   readonly #turn: { readonly now: Now };
 
@@ -61,7 +62,7 @@ export class Heard {
     return this.#turn.now.monoMs - this.lastMs(region) <= freshMs;
   }
 
-  /** Every origin that any region told of. */
+  /** Every origin (region log) that any region has reported. */
   origins(): { origin: ReplicaId; region: RegionId }[] {
     const found: Map<ReplicaId, RegionId> = new Map();
     for (const { heartbeat } of this.#byRegion.values())
@@ -69,14 +70,14 @@ export class Heard {
     return Array.from(found, ([origin, region]) => ({ origin, region }));
   }
 
-  /** Length of an origin's log, as far as anybody told. */
+  /** The length of an origin's log: the highest position that any region has reported. */
   head(origin: ReplicaId): number {
     let head = 0;
     for (const { positions } of this.#byRegion.values()) head = Math.max(head, positions.get(origin) ?? 0);
     return head;
   }
 
-  /** Regions heard of lately that have applied entry `sequence`, those that are furthest first. */
+  /** The regions with a recent heartbeat that have applied entry `sequence`, most advanced first. */
   regionsWith(origin: ReplicaId, sequence: number): RegionId[] {
     const able = [...this.#byRegion].filter(
       ([region, { positions }]) => this.isFresh(region) && (positions.get(origin) ?? 0) >= sequence,
@@ -86,7 +87,7 @@ export class Heard {
       .map(([region]) => region);
   }
 
-  /** For how long something of that log has been known here that is not applied, milliseconds. */
+  /** The time in milliseconds since this node learned of the oldest entry of the log after `applied`. */
   lagMs(origin: ReplicaId, applied: number): number {
     const marks = this.#behind.get(origin);
     if (marks === undefined) return 0;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { set } from '../testing/world.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 
-/** Applied without a pause, so many take a slow machine about a third of the shortest election timeout. */
+/** A slow machine applies this many entries in about a third of the shortest election timeout. */
 const perTurnMax = 2_048;
 
 test.each([false, true])(

@@ -23,7 +23,7 @@ const exchange = 7_000_003;
 const ofRound = { node: nodeId('n1'), round: 17, purpose: 'write', version: 3 } as const;
 const logPosition = { origin: replicaId(11), region: r2, applied: 5, received: 6 };
 
-/** One of each kind, none of which has two fields of one type with the same value. */
+/** One message of each kind. Within a message, fields of the same type have different values. */
 const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { kind: K }> } = {
   voters: {
     kind: 'voters',
@@ -91,7 +91,7 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
   ended: { kind: 'ended', origin: replicaId(11) },
 };
 
-/** A context has no fields that a comparison would see. */
+/** Converts causal contexts to text, because they have no fields that an equality check would see. */
 function shown(message: LinkMessage): unknown {
   if (message.kind !== 'digests') return message;
   return { ...message, context: message.context.toText(), takenAway: message.takenAway.toText() };

@@ -39,7 +39,7 @@ import { featuresLog } from '../state/legacy/features-log.ts';
 import { tagged } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
 
-/** A region as another one tells of it. */
+/** The sender's record of a region, as carried in its heartbeats. */
 export interface RegionNews {
   readonly region: RegionId;
   readonly urls: readonly string[];
@@ -76,25 +76,28 @@ export type VoterMessage =
   | (OfRound & { readonly kind: 'positions'; readonly counts: boolean; readonly positions: readonly LogPosition[] });
 
 /**
- * Messages between the leaders of one partition in two regions (docs/internals/replication.md). They may be lost, repeated,
- * reordered and late.
+ * Messages between the leaders of one partition in two regions (docs/internals/replication.md). They may be lost,
+ * duplicated, reordered or delayed.
  */
 export type LinkMessage =
   | VoterMessage
   | { readonly kind: 'announcement'; readonly fields: Announcement }
   | {
       readonly kind: 'heartbeat';
-      /** The sender's own log; its length is its position in `positions`. */
+      /** The sender's own log. Its entry in `positions` gives its length. */
       readonly origin: ReplicaId;
       readonly positions: readonly OriginPosition[];
-      /** Of the state at these positions. */
+      /** The digest of the sender's state at these positions. */
       readonly digest: Digest;
       readonly wallMs: number;
-      /** Partition 0 tells who is there, and of which regions it knows. */
+      /** The sender's nodes and the regions that it knows. Only partition 0 fills these two lists. */
       readonly nodes: RegionDirectoryEntry['nodes'];
       readonly regions: readonly RegionNews[];
     }
-  /** All before `from` is there: send what follows, and what will follow. `again`: from there, whatever was sent since. */
+  /**
+   * Acknowledges all entries before `from`, and requests the rest, including future entries. With `again`, the receiver
+   * resends from `from`, whatever it has already sent.
+   */
   | { readonly kind: 'pull'; readonly origin: ReplicaId; readonly from: number; readonly again: boolean }
   | {
       readonly kind: 'entries';
@@ -103,13 +106,13 @@ export type LinkMessage =
       readonly first: number;
       readonly entries: readonly Uint8Array[];
     }
-  /** What was pulled is not kept any more; the log begins at `first`. */
+  /** The requested entries are no longer retained. The log starts at `first`. */
   | { readonly kind: 'trimmed'; readonly origin: ReplicaId; readonly first: number }
-  /** The sender lives, and has heard that it was evicted at that time. */
+  /** The sender is alive, and has learned that it was evicted at `evictedAt`. */
   | { readonly kind: 'back'; readonly evictedAt: Stamp }
-  /** The receiver told of this log, and is known to have begun another one since. */
+  /** The receiver reported this log as its own, but is known to have started another one since. */
   | { readonly kind: 'ended'; readonly origin: ReplicaId }
-  /** `sentMs` is a reading of the asking node's monotonic clock. */
+  /** Requests the receiver's wall clock. `sentMs` is a reading of the requesting node's monotonic clock. */
   | { readonly kind: 'clockAsk'; readonly asker: ReplicaId; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly asker: ReplicaId; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'digestsAsk'; readonly exchange: number }
@@ -119,9 +122,9 @@ export type LinkMessage =
       readonly sums: Uint8Array;
       readonly positions: readonly OriginPosition[];
       readonly context: CausalContext;
-      /** See the state's header. */
+      /** See `StateHeader.takenAway`. */
       readonly takenAway: TakenAway;
-      /** No tombstone above this stamp was dropped there. */
+      /** The sender has collected no tombstone with a later timestamp. */
       readonly collected: Stamp;
     }
   /** An empty page of purges is the last. */
@@ -132,7 +135,7 @@ export type LinkMessage =
       readonly after: string;
       readonly purges: readonly PurgedKey[];
     }
-  /** Keys above `after` in these buckets, and all that are tombstones. */
+  /** Requests the keys after `after` in these buckets, and the tombstones of all buckets. */
   | { readonly kind: 'keysAsk'; readonly exchange: number; readonly after: string; readonly buckets: readonly number[] }
   | {
       readonly kind: 'keys';
@@ -140,13 +143,16 @@ export type LinkMessage =
       readonly positions: readonly OriginPosition[];
       readonly after: string;
       readonly keys: readonly { readonly key: string; readonly digest: Digest }[];
-      /** Pass as `after` for the next; null: that was all. */
+      /** The `after` for the next page, or null on the last page. */
       readonly next: string | null;
       /** Only a finalized partition sends these. */
       readonly fields?: PageFields;
     }
   | { readonly kind: 'valuesAsk'; readonly exchange: number; readonly keys: readonly string[] }
-  /** The values of the first keys asked for, as many as fit; null: no such key. At these positions, which may be later ones. */
+  /**
+   * The values of the first requested keys, as many as fit, with null for a missing key. They were read at `positions`,
+   * which may be later than those of the digests.
+   */
   | {
       readonly kind: 'values';
       readonly exchange: number;
@@ -280,7 +286,10 @@ export function encodeLinkFrame(partition: PartitionId, message: LinkMessage): U
   return writer.finish();
 }
 
-/** The partition that a frame is for, so that it can be handed on unread; null: not a frame. */
+/**
+ * Returns the partition that a frame is for, so that the frame can be forwarded without decoding it. Returns null for
+ * an invalid frame.
+ */
 export function partitionOfFrame(frame: Uint8Array): PartitionId | null {
   if (frame.length < 4 || frame[0] !== version) return null;
   return partitionId((frame[1] as number) * 256 + (frame[2] as number));
@@ -297,7 +306,10 @@ export function isVoterFrame(frame: Uint8Array): boolean {
   return frame[0] === version && code >= voterCodes.first && code <= voterCodes.last;
 }
 
-/** Throws DecodeError for anything that {@link encodeLinkFrame} does not make. Bytes are views into `frame`. */
+/**
+ * Throws `DecodeError` for anything that {@link encodeLinkFrame} does not produce. Byte arrays in the result are views
+ * into `frame`.
+ */
 export function decodeLinkFrame(frame: Uint8Array): LinkMessage {
   const reader = new ByteReader(plainBytes(frame));
   const found = reader.u8();

@@ -3,8 +3,9 @@ import type { PartitionCore } from '../group/core.ts';
 import { numberOf } from '../state/slice.ts';
 
 /**
- * What links call the partition. Halves go on with the logs of the whole, so entry 8 of a log is another one in each of them: only partitions
- * with the same keys hear each other.
+ * The number that identifies the partition's hash range on links. Both halves of a split continue their parent's logs,
+ * so the same sequence number means a different entry in each. Only partitions with the same hash range may therefore
+ * exchange messages.
  */
 export function linkNumberOf({ slice, turn }: PartitionCore): PartitionId {
   return numberOf(slice, turn.slices.roots);

@@ -3,11 +3,11 @@ import type { PartitionCore } from '../group/core.ts';
 import { encodeEntryList } from '../state/regions/region-entry.ts';
 import { linkNumberOf } from './link-number.ts';
 
-/** The most entries that the link has been given and has not acknowledged. */
+/** The maximum number of entries that the link has been given and has not acknowledged. */
 const publishAheadMax = 8_192;
 const publishBytes = 256 * 1_024;
 
-/** A leader hands its region's log to a link that stores logs, such as NATS. */
+/** Publishes the region's own log, on the leader, to a link that stores logs, such as NATS. */
 export class LogPublisher {
   readonly #partition: PartitionCore;
   readonly #onPublish: () => void;

@@ -12,68 +12,86 @@ import type { Positions } from '../state/regions/region-record.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 
 /**
- * Entries and bytes of one origin proposed and not applied. All of them may be applied in one turn, which must stay well
- * below an election timeout on a slow machine: a leader that applies for longer loses its followers, again and again.
+ * Limits on the entries and bytes of one origin that are proposed but not applied. All of them may be applied in one
+ * turn, which must stay well below an election timeout on a slow machine. Otherwise the leader would repeatedly lose
+ * its leadership.
  */
 const proposedCountMax = 2_048;
 const proposedBytesMax = 1_024 * 1_024;
-/** Bytes of those that wait for room. More are not taken, and above the half nothing is acknowledged, so that no more come. */
+/**
+ * The limit on received bytes that wait to be proposed. Further entries are dropped. Above half the limit,
+ * acknowledgements stop, so that the sender pauses.
+ */
 const waitingBytesMax = 16 * 1_024 * 1_024;
-/** Entries and bytes in one command: some are written and applied while others are on their way. */
+/**
+ * Limits on the entries and bytes in one command, so that some commands are written and applied while others are still
+ * in flight.
+ */
 const commandCountMax = 256;
 const commandBytesMax = 256 * 1_024;
-/** Fewer entries are not worth a command that cuts them off. */
+/** Fewer entries are not worth a command that trims them from the log. */
 const cutCountMin = 64;
 const keepAliveMs = 1_000;
-/** So many times `linkRetryMs` a region that is heard of may take to send what was pulled: its line may be slow, and full. */
+/**
+ * A region that still sends heartbeats may take this many times `linkRetryMs` to respond to a pull, because its link
+ * may be slow and congested.
+ */
 const slowPatience = 4;
-/** Each acknowledgement is a frame, and a turn of two nodes at the other end, whose windows hold more than comes in so long. */
+/**
+ * Each acknowledgement costs a frame, and a turn on two nodes of the sending region. The sender's window holds more
+ * than arrives in this interval.
+ */
 const acknowledgeEveryMs = 50;
 
 interface Waiting {
   readonly entry: Uint8Array;
-  /** See {@link Decoding}. */
+  /** The keys whose values must be decoded to apply the entry; see {@link Decoding}. */
   readonly keys: readonly string[];
   /** The entry waits until this partition is finalized, because a replica of 0.3 could not apply it. */
   readonly hasFields: boolean;
 }
 
+/** The progress of receiving one region log. */
 interface Source {
   readonly origin: ReplicaId;
   readonly region: RegionId;
-  /** The link's log is read for it. */
+  /** True if the entries are read from the link's durable log. */
   isSubscribed: boolean;
-  /** Where the entries are pulled from; null: from the link's log, or nowhere yet. */
+  /** The region from which entries are pulled. Null if they come from the link's log, or no region is chosen yet. */
   from: RegionId | null;
-  /** Entries up to here have been received, proposed. */
+  /** The last entry received. `proposed` is the last entry proposed. */
   received: number;
   proposed: number;
   readonly waiting: Waiting[];
   waitingBytes: number;
-  /** Proposed and not applied: last entry and bytes of each command. */
+  /** The commands that are proposed but not applied, each with its last entry and its size. */
   readonly inFlight: { readonly last: number; readonly bytes: number }[];
   inFlightBytes: number;
-  /** When entries last came, or nothing was missing. */
+  /** The last time that entries arrived, or that none were missing. */
   progressMs: number;
-  /** When the state last moved, or had nothing to wait for. */
+  /** The last time that proposed entries were applied, or that none were outstanding. */
   appliedMs: number;
   pulledMs: number;
   /** An acknowledgement is due. */
   pullDue: boolean;
-  /** When something was last found missing, and after which entry. All that was on the way behind it shows the same gap. */
+  /**
+   * The last gap detected: after which entry, and when. All messages in flight behind a gap reveal the same gap, which
+   * needs only one pull.
+   */
   gap: { readonly after: number; readonly atMs: number } | null;
 }
 
 /**
- * The leader's side of reading other regions' logs: pulls each origin's from its own region, or from another one that has
- * it when that region is silent, and proposes what comes in order. The position is the state machine's alone.
+ * Receives other regions' logs on the leader. It pulls each log from the region that writes it, or from another region
+ * that has it if the writer is silent, and proposes the entries in order. Only the state machine's position is
+ * authoritative.
  */
 export class LogReceiver {
   readonly #partition: PartitionCore;
   readonly #heard: Heard;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #sources: Map<ReplicaId, Source> = new Map();
-  /** Entries up to these come with the state of another region. */
+  /** Entries up to these positions are not proposed, because anti-entropy is delivering their effects. */
   #heldBack: Positions | null = null;
   readonly #slab: Slab = new Slab();
   readonly #batcher: Batcher = new Batcher(batchings.fromRegion);
@@ -99,7 +117,7 @@ export class LogReceiver {
     this.#sources.clear();
   }
 
-  /** Another region told how far it is: of logs that are longer there, more can be had. */
+  /** Starts receiving the logs that other regions have reported. Call it after a heartbeat. */
   heard(): void {
     const {
       turn,
@@ -127,7 +145,8 @@ export class LogReceiver {
     const known = source.received - first + 1;
     if (known < 0) {
       this.#partition.linkCounters.gaps++;
-      // What is missing was lost on the way. Of a log it may still come; else it is pulled when nothing comes for a while.
+      // Entries were lost in transit. The link's log may still deliver its missing entries; if not, they are pulled
+      // after a timeout.
       if (from !== null && from === source.from) this.#mendGap(source);
       return;
     }
@@ -145,14 +164,14 @@ export class LogReceiver {
   }
 
   /**
-   * Up to the first that makes no sense. Once it was in the log of this region, each of its nodes would fail on it, after every
-   * restart again. So it counts as missing, and is asked for elsewhere.
+   * Returns the entries before the first malformed one. In the Raft log, such an entry would crash every node of this
+   * region, again after each restart. It therefore counts as missing, and is requested from another source.
    */
   #readable(entries: readonly Uint8Array[]): Waiting[] {
     const readable: Waiting[] = [];
     try {
       for (const entry of entries) {
-        // A view of a frame that others share.
+        // Copy the entry, because it is a view into a shared frame.
         const own = this.#slab.copy(entry);
         const decoded = decodeRegionEntry(own);
         readable.push({ entry: own, keys: keysToDecodeOf(decoded), hasFields: decoded.fields !== undefined });
@@ -181,8 +200,9 @@ export class LogReceiver {
   }
 
   /**
-   * A region that was asked has it no more; true if nobody else is known to have it. Over a slow link another one may have
-   * been asked since: whoever answers counts, or each answer would come too late for ever.
+   * Handles a report that `from` no longer retains the pulled entries. Returns true if anti-entropy should start: no
+   * other region is known to have them, or `from` has just sent a heartbeat. A report from an earlier source counts
+   * too, because over a slow link every response could arrive after the source has changed.
    */
   trimmed(from: RegionId, origin: ReplicaId, first: number): boolean {
     const source = this.#sources.get(origin);
@@ -195,12 +215,12 @@ export class LogReceiver {
     );
   }
 
-  /** No entry up to `positions` is proposed from now on; null: all are again. */
+  /** Stops proposing entries up to `positions`. Null resumes them. */
   holdBack(positions: Positions | null): void {
     this.#heldBack = positions;
   }
 
-  /** Nothing that is held back is still on its way into the state. */
+  /** True if no held-back entry is proposed but not yet applied. */
   get isAtRest(): boolean {
     const { regions } = this.#partition.state;
     return [...this.#sources.values()].every(({ origin, proposed }) => {
@@ -209,12 +229,12 @@ export class LogReceiver {
     });
   }
 
-  /** A region's connection is new, or gone: what was under way on it is lost. */
+  /** The connection to a region has opened or closed, so any data in flight on it is lost. */
   regionChanged(region: RegionId): void {
     for (const source of this.#sources.values()) if (source.from === region) source.from = null;
   }
 
-  /** The state took positions from elsewhere. */
+  /** Restarts every source from the state's positions, after a snapshot or anti-entropy has changed them. */
   restart(): void {
     for (const { origin, region } of [...this.#sources.values()]) this.#open(origin, region);
   }
@@ -226,18 +246,18 @@ export class LogReceiver {
       const { monoMs } = turn.now;
       const applied = this.#partition.state.regions.received(source.origin);
       if (source.proposed <= applied) source.appliedMs = monoMs;
-      // The proposal was lost, or another leader was faster and the log of this one was cut.
+      // The proposal was lost, or another leader has truncated this leader's Raft log.
       else if (monoMs - source.appliedMs > 2 * linkRetryMs) this.#open(source.origin, source.region);
       if (this.#heard.head(source.origin) <= source.received) {
         source.progressMs = monoMs;
-        // Nothing is missing: be there when something comes.
+        // Nothing is missing. Keep a pull open, so that new entries arrive without delay.
         if (source.from === null && !turn.options.linkHasLog && this.#heard.isFresh(source.region)) {
           source.from = source.region;
           this.#pull(source, true);
         } else if (source.from !== null && monoMs - source.pulledMs > keepAliveMs) this.#pull(source, false);
         continue;
       }
-      // What it has sent waits here.
+      // The sender is paused by backpressure, which does not count as silence.
       if (isFull(source)) source.progressMs = monoMs;
       const isSlow = source.from !== null && this.#heard.isFresh(source.from);
       const isSilent = monoMs - source.progressMs > linkRetryMs * (isSlow ? slowPatience : 1);
@@ -268,7 +288,10 @@ export class LogReceiver {
     }
   }
 
-  /** Proposes what came and acknowledges it now and then, unless so little came so soon after the last time that more may join it. */
+  /**
+   * Proposes the received entries, and acknowledges them periodically. A small batch soon after the previous one waits
+   * for more entries, unless a call waits for replication (`isAwaited`).
+   */
   flush(isAwaited: boolean): void {
     if (this.#sources.size === 0) return;
     const { monoMs } = this.#partition.turn.now;
@@ -308,7 +331,10 @@ export class LogReceiver {
     this.#subscribe(origin);
   }
 
-  /** Of an ended log, what some region took before its end can be had there; what the link has beyond is taken by nobody. */
+  /**
+   * Subscribes to the link's durable log, but only for a region's current log. Entries of an ended log are pulled from
+   * the regions that received them before its end, and no region may take the later entries that the link still has.
+   */
   #subscribe(origin: ReplicaId): void {
     const { turn, state } = this.#partition;
     const source = this.#sources.get(origin);
@@ -319,7 +345,7 @@ export class LogReceiver {
     turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: received + 1 });
   }
 
-  /** The origin's own region is the best source. Another one only if that is silent, or has not moved things along. */
+  /** Chooses a region to pull from. The log's own region is preferred, unless it is silent or has made no progress. */
   #choose(source: Source): void {
     const able = this.#heard.regionsWith(source.origin, source.received + 1);
     if (able.length === 0) return;
@@ -351,7 +377,7 @@ export class LogReceiver {
     const { state, proposals, turn } = this.#partition;
     const applied = state.regions.received(source.origin);
     if (applied > source.proposed) {
-      // An exchange was faster, or another leader.
+      // Anti-entropy or another leader has already applied these entries.
       this.#open(source.origin, source.region);
       return;
     }
@@ -397,8 +423,9 @@ export class LogReceiver {
   }
 
   /**
-   * r2 catches up with r1, and r3 has it all: nobody will pull it from r2. Cut off right behind the entries, the copy that r2 would
-   * keep for others is gone before the state is saved, and a third less goes to its disks.
+   * Trims the proposed entries from the local region log if all other regions have them, because none will pull them
+   * from here. A region that is catching up thus drops them before the state is saved, which avoids a third of its disk
+   * writes.
    */
   #cutIfAllHave({ origin, proposed }: Source): void {
     const { state, proposals } = this.#partition;

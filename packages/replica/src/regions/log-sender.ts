@@ -4,18 +4,22 @@ import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/pace.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';
 
-/** A region that has not pulled for this long gets nothing more until it does. */
+/** A region that has not pulled for this long gets no more entries until it pulls again. */
 const lapseMs = 5_000;
 
+/** The progress of sending one log to one region. `next` is the next entry to send. */
 interface Outlet {
   next: number;
   readonly batcher: Batcher;
   pulledMs: number;
-  /** What is on its way. */
+  /** Tracks the entries in flight. */
   readonly flow: Flow;
 }
 
-/** The leader's side of passing logs on: other regions pull, this sends from where they are, as fast as they take it. */
+/**
+ * Sends region logs from the leader. Other regions pull from their positions, and the leader streams the entries as
+ * fast as they acknowledge them.
+ */
 export class LogSender {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
@@ -52,7 +56,10 @@ export class LogSender {
     return false;
   }
 
-  /** Sends what has been added to the logs, as far as the windows allow. */
+  /**
+   * Sends new log entries, as far as the congestion windows allow. `isAwaited` skips the batching delay, because a call
+   * waits for replication.
+   */
   flush(isAwaited: boolean): void {
     const { state, turn } = this.#partition;
     for (const [region, outlets] of this.#byRegion) {

@@ -9,7 +9,7 @@ import type { Heard } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
 
 const lookEveryMs = 2_000;
-/** Time for the remaining regions to pass each other what they have of a replaced log, and to complete its transactions. */
+/** Time for the remaining regions to exchange their entries of a replaced log, and to complete its transactions. */
 const discardAfterMs = 30_000;
 
 const endingCodes: ReadonlySet<number> = new Set(
@@ -46,7 +46,10 @@ export class LostLogs {
   readonly #partition: PartitionCore;
   readonly #heard: Heard;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  /** For each replaced log with held entries: its position, and since when that has not moved while all regions were reachable. */
+  /**
+   * For each replaced log with held entries: its position, and since when that has not changed while all regions were
+   * reachable.
+   */
   readonly #stuck: Map<ReplicaId, { readonly position: string; readonly sinceMs: number }> = new Map();
   #lookedMs = Number.NEGATIVE_INFINITY;
 

@@ -14,8 +14,9 @@ export function startsOnCausalMerge(partition: PartitionCore): boolean {
 }
 
 /**
- * True if the partition is on the legacy rule. Other regions are not waited for. Every peer that can connect announces the feature; the
- * simulator withholds it, to run the rule by which the logs of 0.1 are replayed.
+ * True if the partition is on the legacy rule and should switch. It does not wait for other regions. Every peer that
+ * can connect announces the feature; only the simulator withholds it, to test the rule by which the logs of 0.1 are
+ * replayed.
  */
 export function isSwitchDue({ state, turn }: PartitionCore): boolean {
   return !goesByNames(state.header) && [...turn.featuresOf.values()].every((known) => known.has(namesFeature));

@@ -14,7 +14,10 @@ interface OutboundParts {
 
 const askClockEveryMs = 1_000;
 
-/** What one partition knows of the outbound direction: the writes that other regions have not confirmed, and those regions' clocks. */
+/**
+ * Tracks outbound replication for one partition: the writes that other regions have not confirmed, and those regions'
+ * clocks.
+ */
 export class Outbound {
   readonly commitTimes: CommitTimes = new CommitTimes();
   readonly #partition: PartitionCore;

@@ -31,12 +31,15 @@ import { currentRelease, previousRelease, type Release } from '../state/cluster-
 
 const retainEveryMs = 500;
 const reconcileEveryMs = 200;
-/** Longer than the interval at which a waiting call repeats its request. */
+/** How long `hurry` lasts. This is longer than the interval at which a waiting call repeats its request. */
 const hurryMs = 500;
-/** Regions from the configuration, before any operator's word. */
+/** The timestamp of regions from the configuration, which is older than any change by an operator. */
 const configuredAt: Stamp = { ...stampZero, counter: 1 };
 
-/** One partition's dealings with its counterparts in the other regions. The leader acts; the others only listen. */
+/**
+ * Replicates one partition with its counterparts in the other regions. The leader does the work, and followers only
+ * record heartbeats and announcements.
+ */
 export class RegionLinks {
   readonly heard: Heard;
   readonly logReceiver: LogReceiver;
@@ -50,9 +53,12 @@ export class RegionLinks {
   readonly #returns: Returns;
   readonly #earlierLives: EarlierLives;
   readonly #lostLogs: LostLogs;
-  /** Reports that wait until this region has applied all that the other one had written, oldest first, at most two. */
+  /**
+   * Reports that wait until this region has applied all that the reporting region had written. At most two are kept per
+   * region, oldest first.
+   */
   readonly #reports: Map<RegionId, RegionReport[]> = new Map();
-  /** How often in a row a region's digest differed at the same positions. */
+  /** How many times in a row a region's digest has differed at equal positions. */
   readonly #differing: Map<RegionId, number> = new Map();
   readonly #publisher: LogPublisher;
   #heartbeatMs = Number.NEGATIVE_INFINITY;
@@ -83,7 +89,7 @@ export class RegionLinks {
 
   elected(): void {
     if (startsOnCausalMerge(this.#partition)) this.#partition.proposals.proposeOwn({ kind: 'goByNames' });
-    // A write from before its partition knows the other regions reaches them only by state exchange, without its author.
+    // A write made before its partition knows the other regions reaches them only by anti-entropy, without its author.
     // A guarded write would be accepted as in a cluster of one region.
     const { turn, state } = this.#partition;
     if (turn.historyDefault.isWanted || state.header.history.isEnabled) this.#addConfigured();
@@ -104,7 +110,7 @@ export class RegionLinks {
     this.#differing.clear();
   }
 
-  /** The positions came from a snapshot or an exchange. */
+  /** A snapshot or anti-entropy has changed the positions. */
   positionsChanged(): void {
     if (!this.#partition.isLeader) return;
     this.logReceiver.restart();
@@ -126,7 +132,10 @@ export class RegionLinks {
     this.#answers.regionGone(region);
   }
 
-  /** A frame for the leader of this partition; others get copies of heartbeats. */
+  /**
+   * Handles a frame from another region. Frames are meant for the leader, but followers get copies of heartbeats and
+   * announcements.
+   */
   receive(from: RegionId, frame: Uint8Array): void {
     this.#wake();
     let message: LinkMessage;
@@ -209,7 +218,7 @@ export class RegionLinks {
     this.#lostLogs.tick();
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
-      // To those that are out as well: so they hear of that, and can say that they live.
+      // Evicted regions get heartbeats too, so that they learn of the eviction and can reply `back`.
       for (const region of this.#partition.state.header.regions.keys()) this.#heartbeat(region);
     }
     if (monoMs - this.#reconciledMs >= reconcileEveryMs) {
@@ -223,7 +232,7 @@ export class RegionLinks {
     this.#publisher.tick();
   }
 
-  /** A call waits for this partition's replication, so latency now matters more than the size of batches. */
+  /** A call waits for this partition's replication, so latency temporarily matters more than the size of batches. */
   hurry(): void {
     this.#hurryUntilMs = this.#partition.turn.now.monoMs + hurryMs;
     this.#wake();
@@ -235,7 +244,7 @@ export class RegionLinks {
     return this.#isAwaited || this.exchange.isRunning || this.logReceiver.isWaiting || this.#logSender.isWaiting;
   }
 
-  /** Followers only take note of what other regions say. */
+  /** Schedules the partition on the leader only, because followers just record what other regions report. */
   #wake(): void {
     const { id, isLeader, turn } = this.#partition;
     if (isLeader) turn.schedule.wake(id);
@@ -245,25 +254,28 @@ export class RegionLinks {
     return this.#partition.turn.now.monoMs < this.#hurryUntilMs;
   }
 
-  /** Proposes what came. */
+  /** Proposes the entries received from other regions. */
   takeIn(): void {
     const { isLeader, proposals } = this.#partition;
     if (isLeader) this.#earlierLives.proposeIfDue();
-    // A type may answer an entry with a write.
+    // Applying a remote entry can make a value type write, which a restored log must not record.
     if (isLeader && !proposals.isLogOver) this.logReceiver.flush(this.#isAwaited);
   }
 
-  /** Passes on what was applied. */
+  /** Sends newly applied entries to the other regions. */
   passOn(): void {
     if (!this.#partition.isLeader) return;
     this.#returns.tick();
-    // The last entries of such a log may never have been committed.
+    // The last entries of a restored log may never have been committed.
     if (this.#partition.proposals.isLogOver) return;
     this.#logSender.flush(this.#isAwaited);
     if (this.#partition.turn.options.linkHasLog) this.#publisher.flush();
   }
 
-  /** This replica has applied everything that some other region had when this node first heard from it. */
+  /**
+   * True if this replica has applied everything that some other region had in the first heartbeat that this node
+   * received from it.
+   */
   isCaughtUp(): boolean {
     const { header, regions } = this.#partition.state;
     return [...header.regions.keys()].some((region) => {
@@ -339,7 +351,10 @@ export class RegionLinks {
     if (this.#partition.state.header.reseeding === null && !isSwitchDue(this.#partition)) this.exchange.begin(region);
   }
 
-  /** Followers report on other regions too, and may lead soon. Those before `release` cannot decode the frame. */
+  /**
+   * Relays the frame to the followers, because they also report the status of other regions and may become the leader.
+   * Nodes older than `release` cannot decode it.
+   */
   #tellFollowers(region: RegionId, frame: Uint8Array, release: Release = previousRelease): void {
     const { turn, id } = this.#partition;
     for (const peer of turn.connected)
@@ -347,7 +362,7 @@ export class RegionLinks {
         turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
   }
 
-  /** What the other region says of its nodes, and of regions that this one has not heard of. */
+  /** Records the other region's nodes, and any regions for which its heartbeat has newer information. */
   #learn(record: RegionRecord, { nodes, regions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
     const { state, proposals, turn } = this.#partition;
     const { region, urls, evicted, changedAt } = record;
@@ -360,7 +375,8 @@ export class RegionLinks {
         (known !== undefined && compareStamps(news.changedAt, known.changedAt) <= 0)
       )
         continue;
-      // It may be late news of a region that is back, and would end its leases here. If it is true, the region falls silent.
+      // A stale eviction of a region that has returned would expire its leases here. If the eviction is current, the
+      // region's heartbeats will stop.
       if (news.evicted && this.heard.isFresh(news.region)) continue;
       proposals.proposeOwn({ kind: 'regionSet', ...news, nodes: null });
     }
@@ -373,11 +389,14 @@ export class RegionLinks {
       positions: takenPositions(positions),
     };
     const waiting = this.#reports.get(from) ?? [];
-    // The oldest one stays: under steady load only that is ever reached.
+    // Keep the oldest report, because under steady load this region never catches up with the newest.
     this.#reports.set(from, waiting.length === 0 ? [report] : [waiting[0] as RegionReport, report]);
   }
 
-  /** At equal positions the states must be equal. Twice in a row: entries that are applied at this moment move both. */
+  /**
+   * Starts anti-entropy if the digests differ at equal positions twice in a row. One mismatch is not enough, because
+   * entries that are being applied change both the positions and the digest.
+   */
   #compare(from: RegionId, { positions, digest }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
     const { state } = this.#partition;
     const own = state.regions.positions();
@@ -388,7 +407,7 @@ export class RegionLinks {
           applied === 0 || positions.some((one) => one.origin === origin && one.applied === applied),
       );
     const { root } = state.values.digests;
-    // What passed an entry that is kept back stands in the state, and not in its position.
+    // An entry that has overtaken a held-back entry is in the state, but not reflected in the position.
     const isWhole = state.regions.arrivals.isEmpty;
     const isComparable = isLevel && isWhole && state.header.reseeding === null;
     const isEqual = root.high === digest.high && root.low === digest.low;
@@ -407,7 +426,7 @@ export class RegionLinks {
     this.#beginExchange(from);
   }
 
-  /** Brings this partition's regions in line with partition 0's, and that with the configuration. */
+  /** Updates this partition's list of regions from partition 0, and partition 0's list from the configuration. */
   #reconcile(): void {
     const { state, id, proposals, regionState } = this.#partition;
     const { regions } = state.header;
@@ -427,6 +446,10 @@ export class RegionLinks {
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: configuredAt });
   }
 
+  /**
+   * Commits the other regions' reports, and trims the region logs: the entries that all regions have, and the oldest
+   * entries of a log above `regionLogBytesMax`.
+   */
   #retain(): void {
     const { state, proposals, turn } = this.#partition;
     const reports: Extract<Command, { kind: 'retain' }>['reports'][number][] = [];

@@ -11,32 +11,45 @@ import { isSwitchDue } from './merge-rule.ts';
 
 type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
 
-/** A region that lives stays evicted for so long: whoever asked for that hears that it is done, and all partitions follow. */
+/**
+ * A live region stays evicted for at least this long, so that the caller of the eviction gets its response and all
+ * partitions follow.
+ */
 const outMsMin = 1_000;
-/** A region whose positions stay below its last report for this many retries is sent the state, whatever its merge rule. */
+/**
+ * A region whose positions stay below its last report for this many retry intervals may run anti-entropy, whatever its
+ * merge rule.
+ */
 const fallenRetriesMax = 15;
 /** A sole survivor that cannot keep its leases waits for those with at most this TTL. It accepts no writes meanwhile. */
 const leaseWaitMsMax = 60_000;
 
 /**
- * The leader's dealings with regions that come back: after an eviction, with empty disks, or put back to a backup. None of them stops
- * writing, and none is given anything that others are not: it takes logs where they are kept, and joins states where they are not.
+ * The leader's handling of regions that return after an eviction, with empty disks, or restored from a backup. Such a
+ * region keeps accepting writes and gets no special treatment: it pulls the logs that are still retained, and otherwise
+ * uses anti-entropy.
  */
 export class Returns {
   readonly #partition: PartitionCore;
   readonly #announcements: Announcements;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  /** When an evicted region first said that it lives. */
+  /** When each evicted region first sent `back`. */
   readonly #back: Map<RegionId, { readonly evictedAt: Stamp; readonly sinceMs: number }> = new Map();
-  /** Since when a region has told of nothing but a log that it is not known by. */
+  /** Since when each region has reported only a log other than the one on record. */
   readonly #newLogs: Map<RegionId, { readonly origin: ReplicaId; readonly sinceMs: number }> = new Map();
-  /** Since when a region has told of lower positions than it had reported. */
+  /** Since when each region's positions have been below its recorded report. */
   readonly #fallen: Map<RegionId, number> = new Map();
-  /** No other region can have more of the own log; null: this leader has not applied all that those before it wrote. */
+  /**
+   * The highest entry of this region's log that another region can have. Null until this leader has applied all entries
+   * of earlier terms.
+   */
   #shown: number | null = null;
-  /** This leader has proposed the end of this log. */
+  /** The log that this leader has proposed to end. */
   #ending: ReplicaId | null = null;
-  /** When the holders of this region's leases have noticed the outage, on the monotonic clock; null until it is needed. */
+  /**
+   * The time on the monotonic clock by which the holders of this region's leases have noticed the outage. Null until it
+   * is needed.
+   */
   #leasesOverMs: number | null = null;
 
   constructor(
@@ -58,13 +71,16 @@ export class Returns {
     this.#leasesOverMs = null;
   }
 
-  /** Others may come to have the own log as far as it goes now. */
+  /** Records that other regions may receive this region's log up to its current end. */
   shows(): void {
     const { state, currentTerm } = this.#partition;
     if (state.header.term === currentTerm) this.#shown = state.regions.applied(state.header.origin);
   }
 
-  /** What earlier leaders wrote, they may have shown. A log that is of a backup, as the operator has said, ends at once. */
+  /**
+   * Counts the entries of earlier leaders as sent. Also ends the log immediately if the operator has marked it as
+   * restored from a backup.
+   */
   tick(): void {
     if (this.#shown === null) this.shows();
     const { state, proposals } = this.#partition;
@@ -72,8 +88,9 @@ export class Returns {
   }
 
   /**
-   * The region has less than it said it had. A leader that is catching up has; so has a region that is put back to a backup, which must
-   * not merge a state before it uses causal-context merge.
+   * True if the region has recently fallen behind its own earlier report, and must not get digests yet. Its leader may
+   * be catching up. It may also have been restored from a backup, and must then not merge a state before it uses
+   * causal-context merge.
    */
   isFallen(region: RegionId): boolean {
     const { now, options } = this.#partition.turn;
@@ -88,7 +105,7 @@ export class Returns {
     if (!this.#fallen.has(region)) this.#fallen.set(region, turn.now.monoMs);
   }
 
-  /** Partition 0 of another region says whom it has evicted. */
+  /** Replies `back` if the heartbeat of another region's partition 0 lists this region as evicted. */
   heardOfRegions(from: RegionId, { regions }: Heartbeat): void {
     const { state, turn } = this.#partition;
     const own = regions.find(({ region }) => region === turn.options.region);
@@ -96,7 +113,10 @@ export class Returns {
       this.#send(from, { kind: 'back', evictedAt: own.changedAt });
   }
 
-  /** A heartbeat would not do: it may be a late one of a region that has burned down. */
+  /**
+   * Readmits an evicted region that has sent `back`. A heartbeat would not be enough, because it could be a delayed
+   * message from a region that is permanently lost.
+   */
   back({ region, urls, evicted, changedAt }: RegionRecord, evictedAt: Stamp): void {
     const { state, proposals, turn } = this.#partition;
     if (!evicted || !equalStamps(evictedAt, changedAt) || !goesByNames(state.header)) return;
@@ -105,14 +125,16 @@ export class Returns {
     if (before === undefined || !equalStamps(before.evictedAt, evictedAt))
       return void this.#back.set(region, { evictedAt, sinceMs: monoMs });
     if (monoMs - before.sinceMs < outMsMin) return;
-    // Right after the eviction: a later one, of which this region has not heard, still counts.
+    // The timestamp directly follows the eviction's, so that a later eviction that this region has not seen yet still
+    // wins.
     const at = stampAfter(changedAt, 0, replicaId(0));
     proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: at });
   }
 
   /**
-   * True if the heartbeat tells of the log that its region writes now. One that tells of an ended log is late, or the region was put back to
-   * a backup from before; it alone knows which, so it is told. Another log is believed when nothing else has been told for a while.
+   * True if the heartbeat reports the log that its region currently writes. A heartbeat with an ended log is either
+   * delayed, or its region was restored from an earlier backup. Only that region knows which, so it is sent `ended`. A
+   * new log is trusted once the region has reported no other for `linkRetryMs`.
    */
   isCurrent({ region, report }: RegionRecord, heartbeat: Heartbeat): boolean {
     const { state, turn } = this.#partition;
@@ -133,8 +155,8 @@ export class Returns {
   }
 
   /**
-   * Nobody can have more of this region's log than it has shown. If somebody has `applied` more, all its nodes were put back to a backup,
-   * and what it writes would be taken for what is known.
+   * True if another region has `applied` more of this region's log than this region has sent. All nodes here were then
+   * restored from a backup, so the log is ended: other regions would mistake its new entries for duplicates.
    */
   isPutBack(origin: ReplicaId, applied: number): boolean {
     const { header, regions } = this.#partition.state;
@@ -143,7 +165,7 @@ export class Returns {
     return true;
   }
 
-  /** Others take nothing more of this log for new. */
+  /** Ends this region's log and starts a new one, because other regions accept no new entries of `origin`. */
   ended(origin: ReplicaId): void {
     const { state, proposals, turn } = this.#partition;
     if (origin !== state.header.origin || origin === this.#ending) return;

@@ -5,7 +5,7 @@ interface Lagging {
   readonly open: OpenRequest;
   /** How much of a state the watch has sent while it was behind. */
   state: 'none' | 'partial' | 'complete';
-  /** The last page that was marked, as it was before. */
+  /** The last page that was marked `behind`, without the mark. */
   last: WatchPage | null;
   isCaughtUp: boolean;
   /** Identifies the current wait. */
@@ -19,7 +19,10 @@ export interface LaggingWatchesParts {
   readonly restart: (open: OpenRequest) => void;
 }
 
-/** Watches that started although their wait timed out. Their pages say `behind`, and a state is sent again once the node has caught up. */
+/**
+ * Watches that started although their session wait timed out. Their pages are marked `behind`, and a watch that has
+ * sent a state sends it again once the node has caught up.
+ */
 export class LaggingWatches {
   readonly #parts: LaggingWatchesParts;
   readonly #all: Map<RequestHandle, Lagging> = new Map();
@@ -47,7 +50,7 @@ export class LaggingWatches {
 
   flush(): void {
     for (const [handle, { open, state, last, isCaughtUp }] of this.#all) {
-      // A client could not tell a second state from the remaining pages of the first.
+      // A client could not distinguish a second state from the remaining pages of the first.
       if (!isCaughtUp || state === 'partial' || (state === 'none' && last !== null)) continue;
       this.#all.delete(handle);
       if (state === 'complete') this.#parts.restart(open);

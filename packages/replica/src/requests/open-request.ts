@@ -13,7 +13,7 @@ export interface RequestTable {
 
 /** The part of a request that concerns other regions. */
 export interface RegionCall {
-  /** As the client sent it. */
+  /** The operation as the client sent it. */
   readonly operation: ClientRequest['operation'];
   readonly regions: RegionCount;
   /** The response to the first step of a removal, once that is applied. */
@@ -23,15 +23,15 @@ export interface RegionCall {
 /** The node's one record of a request, from its arrival to its response. */
 export class OpenRequest implements Asker {
   readonly handle: RequestHandle;
-  /** As it arrived. Each stage passes a copy with the remaining time to the next. */
+  /** The request as it arrived. Each stage passes a copy with the remaining time to the next. */
   readonly request: SubRequest;
   /** The partitions that a sub-request is for; null: the request comes from a client. */
   readonly partitions: readonly PartitionId[] | null;
   readonly sinceMs: number;
-  /** False once it has been answered or cancelled. */
+  /** False once the request has a response or was cancelled. */
   open = true;
   stage: 'regions' | 'wait' | 'serve' | 'forward' = 'serve';
-  /** Null unless the request has `regions`, which `request` then lacks. */
+  /** Null unless the client set `regions`. That option is then kept here and removed from `request`. */
   regionCall: RegionCall | null = null;
   /** The wait stage timed out. */
   behind = false;
@@ -50,7 +50,7 @@ export class OpenRequest implements Asker {
     if (this.open) this.#table.finish(this, answer);
   }
 
-  /** The write path clears `open` before it calls this. */
+  /** Responds with the outcome of a write. The write path clears `open` before it calls this. */
   tell(end: WriteEnd): void {
     this.#table.finish(this, this.#table.writeAnswer(this, end));
   }

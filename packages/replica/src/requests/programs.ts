@@ -19,8 +19,8 @@ function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
 }
 
 /**
- * Serves programs. One that can write becomes a command, and any other reads this node's replica without a log entry. Every node hosts
- * partition 0, so a program is never forwarded.
+ * Serves programs. A program that can write becomes a command, and any other reads this node's replica without a log
+ * entry. Every node hosts partition 0, so a program is never forwarded.
  */
 export class Programs {
   readonly #turn: Turn;
@@ -63,7 +63,8 @@ export class Programs {
     const partition = this.#partition;
     if (id === undefined)
       return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
-    // The command would keep a region that never had history from going back to 0.2. Otherwise the log decides, since this node may lag.
+    // The command would prevent a region that never had history from downgrading to 0.2. In all other cases the log
+    // decides, because this node may lag.
     const { history, wantsHistory } = partition.regionState;
     if (history.generation === 0 && !wantsHistory && !id.retry) return withoutHistory;
     if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };

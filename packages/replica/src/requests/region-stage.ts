@@ -37,7 +37,10 @@ const repeatStepMs = 50;
 
 const noneParked: Effects['parked'] = [];
 
-/** What the later stages serve for a request that waits for other regions, and what this stage keeps of it. Null for other requests. */
+/**
+ * Splits a request that waits for other regions into the `request` that the later stages serve and the `call` that this
+ * stage keeps. Returns null for other requests.
+ */
 export function regionCallOf(given: ClientRequest): { request: ClientRequest; call: RegionCall } | null {
   if (given.regions === undefined && given.operation.kind !== 'replicated') return null;
   const { regions = 1, ...request } = given;
@@ -236,8 +239,8 @@ function readsFirst(operation: Operation): boolean {
 }
 
 /**
- * What must reach other regions before the response leaves; null: nothing was written. A removal writes nothing for a value that a third
- * region has already removed, so it waits for that region's log too.
+ * The kind of replication that the response must wait for, or null if nothing was written. A removal writes nothing for
+ * a value that a third region has already removed, so it waits for that region's log too.
  */
 function replicationOf(operation: Operation, answer: Answer): RoundPurpose | null {
   switch (answer.kind) {

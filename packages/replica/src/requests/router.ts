@@ -24,7 +24,7 @@ import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { ShownHere } from './shown-here.ts';
 import { WaitStage } from './wait-stage.ts';
 
-/** A wait without a limit ends early if a busy replica rejects it. */
+/** The delay before an unlimited wait is retried, because a busy replica can reject it. */
 const waitAgainMs = 100;
 
 const tooManyWatches = 'too many watches; raise limits.watchersMax';
@@ -40,9 +40,9 @@ export class RequestRouter {
   readonly #turn: Turn;
   readonly #parts: RequestRouterParts;
   readonly #table: RequestTable;
-  /** Requests of clients and sub-requests of nodes. A watch is in here only until it has started. */
+  /** Requests of clients and sub-requests of nodes. A watch is listed only until it has started. */
   readonly #open: NumberTable<OpenRequest> = new NumberTable();
-  /** How many of these wait for other regions. */
+  /** The number of open requests that wait for other regions. */
   #parkedCount = 0;
   readonly #regionStage: RegionStage;
   readonly #waitStage: WaitStage;
@@ -156,7 +156,7 @@ export class RequestRouter {
 
   #route(open: OpenRequest): void {
     this.#waitStage.enter(open, routeOf(open, this.#first, this.#parts.places));
-    // A request that was answered immediately, such as a local get, never enters the table.
+    // A request that completes immediately, such as a local get, never enters the table.
     if (open.open) this.#open.set(open.handle, open);
   }
 

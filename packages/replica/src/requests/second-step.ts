@@ -25,7 +25,10 @@ export function isRemoval(operation: Operation): operation is Removal {
   return 'action' in operation.change && ['remove', 'disable', 'reset'].includes(operation.change.action);
 }
 
-/** True for a delete that is only a second step. Until the finalization it is an ordinary delete, as in the previous release. */
+/**
+ * True for a delete that runs only its second step. Until the cluster is finalized it is an ordinary delete, as in the
+ * previous release.
+ */
 export function isRemoteOnly({ state }: Partition, operation: Removal): boolean {
   return operation.kind === 'delete' && operation.remoteOnly === true && isFinalized(state.header.clusterVersion);
 }

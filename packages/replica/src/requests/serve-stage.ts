@@ -62,7 +62,7 @@ export interface ServeParts {
   readonly voters: VotingRegions;
 }
 
-/** The serve stage: hands a request whose partitions are on this node to the part that carries it out. */
+/** The serve stage: dispatches a request whose partitions are on this node to the component that executes it. */
 export class ServeStage {
   readonly leaseReads: LeaseReads;
   readonly programs: Programs;
@@ -271,7 +271,10 @@ export class ServeStage {
     return null;
   }
 
-  /** Records are never dropped early, because a retry would then be applied again. A `mark` records writes that have already happened. */
+  /**
+   * Refuses a new idempotency key when the stored results are at their limit. Results are never dropped early, because
+   * a retry would then be applied again. A `mark` is exempt, because it records writes that have already happened.
+   */
   #refusalOfNewKey({ state, pending }: Partition, idempotency: Idempotency): Refusal | null {
     const { idempotencyBytesMax } = this.#turn.options.limits;
     const bytes = this.#parts.partitions.reduce((sum, one) => sum + one.state.idempotency.bytes, 0);

@@ -7,8 +7,8 @@ import type { Places } from '../placement/places.ts';
 import { shownBy } from '../placement/scope.ts';
 
 /**
- * A transaction that another node carried out may have written to partitions on this node. Its response is held until this node has applied
- * those writes, so that a later local read here sees them.
+ * A transaction that another node executed may have written to partitions on this node. This class delays its response
+ * until this node has applied those writes, so that a later local read here sees them.
  */
 export class ShownHere {
   readonly #turn: Turn;
@@ -22,7 +22,7 @@ export class ShownHere {
     this.#places = places;
   }
 
-  /** Wraps `asking` so that its response is held. */
+  /** Wraps `asking` so that its response is delayed. */
   before(request: ClientRequest, asking: Asking): Asking {
     const { kind } = request.operation;
     if (kind !== 'txn' && kind !== 'resolve') return asking;
@@ -48,7 +48,10 @@ export class ShownHere {
     }
   }
 
-  /** A ticket names no keys, but its result does. */
+  /**
+   * The partitions that the transaction touched. A request that resolves a ticket has no keys, so they come from its
+   * results.
+   */
   #shownBy(request: ClientRequest, { results }: Extract<Answer, { kind: 'txn' }>): readonly PartitionId[] {
     return request.operation.kind === 'txn'
       ? shownBy(request, [], this.#turn)

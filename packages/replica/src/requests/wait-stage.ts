@@ -28,7 +28,7 @@ interface Waiter {
   readonly route: Route;
   /** What the replicas that serve a forwarded request still have to wait for. */
   readonly delegated: After | Causality | undefined;
-  /** The waiting writes of one client and partition, in order of arrival; null: the request is no write. */
+  /** The waiting writes of one client and partition, in order of arrival. Null if the request is not a write. */
   readonly queue: Waiter[] | null;
   isReady: boolean;
   /** The response of a key read whose wait has used up its deadline. */
@@ -52,9 +52,15 @@ export interface Condition {
 export class WaitStage {
   readonly #turn: Turn;
   readonly #parts: WaitParts;
-  /** A write must not overtake an earlier one of its client that is still waiting. By client and partition. */
+  /**
+   * The waiting writes, by client and partition. A write must not overtake an earlier write of its client that is still
+   * waiting.
+   */
   readonly #queues: Map<string, Waiter[]> = new Map();
-  /** Waits end in the middle of a partition's flush, where no request may start. These proceed in the next one. */
+  /**
+   * Requests whose wait has ended. Waits end during a partition's flush, where no request may start, so these proceed
+   * in the next flush.
+   */
   #ready: Waiter[] = [];
 
   constructor(turn: Turn, parts: WaitParts) {
@@ -85,7 +91,10 @@ export class WaitStage {
     }
   }
 
-  /** Calls `done` once, possibly before returning, unless `isOpen` turns false first. */
+  /**
+   * Waits until the partitions have applied `after`. Calls `done` once, possibly before returning, unless `isOpen`
+   * turns false first.
+   */
   reach({ request, after, partitions, limitMs, isOpen }: Condition, done: (isReached: boolean) => void): void {
     const { places, forwarder } = this.#parts;
     const { slices, now } = this.#turn;
@@ -120,7 +129,7 @@ export class WaitStage {
     isStarted = true;
     settle(null, true);
     if (isOver || limitMs === null) return;
-    // Another node keeps the time itself, and its response needs a moment to arrive.
+    // A remote node enforces the limit itself, and its response needs time to arrive.
     const graceMs = [...missing.keys()].some((id) => places.isAway(id)) ? slackMs : 0;
     this.#turn.at(now.monoMs + limitMs + graceMs, () => {
       if (after.once === true && isWanted())
@@ -134,7 +143,7 @@ export class WaitStage {
     const own = partitionsOf(open, this.#turn);
     const { operation } = request;
     const after = afterOf(request, (own[0] ?? 0) % this.#turn.slices.roots);
-    // A watch is served by several nodes in turn, so the receiving node waits for it.
+    // A watch can move from one serving node to another, so the receiving node waits for it.
     const isDelegated = route !== 'serve' && request.after !== undefined && operation.kind !== 'watch';
     const delegated = isDelegated ? request.after : undefined;
     const waiter: Waiter = { open, route, delegated, queue: this.#queueOf(open, own), isReady: false, late: null };
@@ -168,7 +177,10 @@ export class WaitStage {
     if (waiter.open.stage === 'wait') this.#ready.push(waiter);
   }
 
-  /** A queued write needs the rest of its time, so the writes before it stop waiting. */
+  /**
+   * Ends the waits of `last` and of the writes queued before it, because `last` needs the rest of its time to be
+   * served.
+   */
   #endUpTo(last: Waiter): void {
     const { queue, open } = last;
     if (queue !== null && open.open)
@@ -213,7 +225,7 @@ export class WaitStage {
       (timeoutMs ?? Infinity) / (waitOnly === true || (isRead && route === 'serve') ? 1 : 2),
       isLocalWrite(operation) ? localWriteMsMax : Infinity,
       isRead && route !== 'serve' && waitMs === null ? orderMsMax : Infinity,
-      // The forwarding node repeats a write that takes longer, and the repetition would lose its place in the queue.
+      // The forwarding node retries a write that takes longer, and the retry would lose its place in the queue.
       id !== undefined && partitions !== null ? this.#turn.options.timing.forwardRetryMs / 2 : Infinity,
     );
     return limitMs === Infinity ? null : Math.floor(limitMs);

@@ -7,7 +7,7 @@ import { get, set, swap, valueOf, World, type Call } from '../testing/world.ts';
 const receiptOf = (answer: Answer | undefined): string => (answer?.kind === 'key' ? (answer.receipt ?? '') : '');
 const update = (key: string, change: ValueChange): Operation => ({ kind: 'update', key, change, consistent: false });
 
-/** Each was found by someone who tried to break the promises. */
+/** Regression tests for scenarios that were designed to break the guarantees. */
 describe('attacks that worked once', () => {
   it('I12: a quorum-less write that was fenced elsewhere is rejected into the ledger, not lost as promoted', () => {
     const world = new World();
@@ -228,7 +228,7 @@ describe('attacks that worked once', () => {
     const leader = world.awaitLeader();
     const other = world.names.find((name) => name !== leader) as NodeId;
     const id = { client: world.clientOf('x'), sequence: 1, answeredBelow: 0 };
-    // As from a node with a larger limit.
+    // This simulates a command from a node with a larger limit.
     const command = commandBytes({
       kind: 'txn',
       id,

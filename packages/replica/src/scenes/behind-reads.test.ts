@@ -4,9 +4,8 @@ import { RegionsWorld } from '../testing/regions-world.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 /*
- * Found by `npm run faults -- starved`: on a machine with thirty times the load that it could carry, a client that had gone
- * to another node got a consistent get answered from that node's local view, as the node did not have in time what the
- * session had seen.
+ * Found by `npm run faults -- starved`, at thirty times the machine's capacity. A client moved to a node that did not
+ * catch up with its session in time, and that node served a consistent get from its local view.
  */
 
 it('I3: a consistent read at a node that lags behind its session is no local one, whatever the deadline', () => {
@@ -42,7 +41,7 @@ it('I3: what another region never sent makes a consistent read behind, and no le
   const leader = home.awaitLeader();
   const other = home.names.find((name) => name !== leader) as string;
   home.settle(home.call(leader, set('k', 'here')));
-  // In the very turn: the other node has not heard of it.
+  // In the same turn, so the other node has not received the write.
   const answer = home.settle(home.callAfter(other, get('k', true), { after, timeoutMs: 300 }));
   expect(answer).toMatchObject({ valid: true, behind: true, value: utf8Encode('here') });
   home.isolate(other);

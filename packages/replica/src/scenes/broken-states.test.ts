@@ -3,11 +3,14 @@ import type { Answer, Operation } from '@skerry/api';
 import { k0, k1, k2, region } from '../testing/spanning.ts';
 import { set, World } from '../testing/world.ts';
 
-/* A watcher adds up the pages of a state until the last one. What was deleted between two of them must not stay with it. */
+/*
+ * A client accumulates the pages of a state until the last one. It must not keep a key that was deleted between two
+ * pages.
+ */
 
 const all: Operation = { kind: 'watch', key: '', prefix: true, cursor: '' } as unknown as Operation;
 
-/** The keys that somebody knows who heard these answers; null: it was told to ask again. */
+/** The keys that a client has after these responses, or null if it must restart the watch. */
 function known(answers: readonly Answer[]): string[] | null {
   const keys = new Set<string>();
   for (const answer of answers) {

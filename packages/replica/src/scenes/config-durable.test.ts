@@ -2,7 +2,7 @@ import { nodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { World } from '../testing/world.ts';
 
-/** Of four nodes, three go on without the disk of the last, which follows. */
+/** A region of four nodes in which the disk of the follower `behind` is stalled. `gone` is another follower. */
 function worldWithoutOneDisk(): { world: World; behind: string; gone: string } {
   const world = new World({ nodeCount: 4 });
   const leader = world.awaitLeader();

@@ -27,7 +27,9 @@ const usedIn = (records: readonly StorageRecord[]): ReadonlySet<string> => store
 const namedIn = (records: readonly StorageRecord[]): string[] =>
   downgradeObstacles(usedIn(records)).map((line) => line.slice(0, line.indexOf(':')));
 
-/** The headers, and the records of one kind: `l/` is the log, and `s/l` a letter of the applied state. */
+/**
+ * The headers, and the records with one key prefix: `l/` is the log, and `s/l` is one record type of the applied state.
+ */
 function only(kind: string, records: readonly StorageRecord[]): StorageRecord[] {
   return records.filter(({ key }) => {
     const short = key.replace(/^s\/\w+\/\d\//, 's/');

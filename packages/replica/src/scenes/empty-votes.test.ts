@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 import { World } from '../testing/world.ts';
 
-/** n1 has the data and is away. n2 lost its disk and waits to be given the state again; n3 lost its own, and does not know it. */
+/**
+ * n1 has the data and is down. n2 lost its disk and waits for a snapshot. n3 also lost its disk, but does not know
+ * that.
+ */
 it('a node that waits for its first state votes for nobody, so that two empty disks elect no leader', () => {
   const world = new World();
   world.awaitLeader();

@@ -2,7 +2,10 @@ import { nodeId, replicaId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import { World } from '../testing/world.ts';
 
-/** Found by the simulator, seeds 3, 11, 27 and 34: the empty newcomer got the heartbeats, and could have voted, for the old one. */
+/**
+ * Found by the simulator, seeds 3, 11, 27 and 34: the empty replacement node got the old node's heartbeats, and could
+ * have voted in its place.
+ */
 it('names the new incarnation of a replaced member to the server only when the old one has left the group', () => {
   const world = new World({ partitionCount: 2 });
   world.awaitLeader();

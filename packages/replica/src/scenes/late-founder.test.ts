@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
-/** All disks of a region are lost. Its nodes wait to join, hear of nobody who has data, and are told to begin a new region. */
+/**
+ * All disks of a region are lost. Its nodes wait to join, find no node with data, and are then instructed to bootstrap
+ * a new region.
+ */
 it('nodes that have waited to join a region can begin one', () => {
   const world = new World();
   const names = ['n1', 'n2', 'n3'];

@@ -16,7 +16,7 @@ it('leases that end together while the log is full spare one whose renewal waits
   world.until(() => grants.every(({ answer }) => answer !== undefined));
   world.run(800);
 
-  // Nothing is committed for a while, and so much is written that the log takes no more.
+  // Block commits for a while, and write until the log accepts no more entries.
   world.passes = (_, __, message) => message.kind !== 'raft' || message.message.kind !== 'append';
   for (let i = 0; i < 30; i++) world.call(leader, set(`k${i}`, 'v'.repeat(1_000)), { client: `c${i}` });
   world.run(50);

@@ -247,7 +247,7 @@ describe('watch', () => {
     expect(told(late.answers)).toEqual(written);
     const pages = late.answers.filter((answer) => answer.kind === 'watch' && 'more' in answer);
     expect(pages.length).toBeGreaterThan(4);
-    // Whoever reads no further than a page goes on from its cursor.
+    // A client that stops after any page can resume from that page's cursor.
     const page = pages[2] as Answer;
     const again = world.call('n1', watch('', true, cursorOf(page)));
     world.until(() => told(again.answers).includes('k1=22'));

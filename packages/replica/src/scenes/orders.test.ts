@@ -35,7 +35,7 @@ it('a node that has not heard of a member does not say that it is none', () => {
   world.passes = (_from, to) => to !== lagging;
   const n4 = { node: nodeId('n4'), replica: null, learner: true, peerUrl: '', clientUrl: '', adminUrl: '' };
   expect(world.settle(world.call(leader, { kind: 'changeMembers', add: [n4], remove: [] }))).toEqual({ kind: 'done' });
-  // A client that repeats a removal takes that answer for its success.
+  // A client that retries a removal would interpret an "unknown member" error as success.
   const call = world.call(lagging, { kind: 'changeMembers', add: [], remove: [n4.node] });
   world.run(100);
   expect(call.answer).toBeUndefined();
