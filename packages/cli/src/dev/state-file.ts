@@ -4,24 +4,27 @@ import type { CertificateFiles } from '@skerry/sockets';
 import { CliError } from '../exit-code.ts';
 import type { NodeState } from './node-process.ts';
 
-/** What a running dev cluster tells other terminals, in `<data>/dev.json`, readable by its owner only. */
+/**
+ * The state of a running dev cluster, which other `skerry` commands read from `<data>/dev.json`. Only its owner can
+ * read the file.
+ */
 export interface DevState {
   readonly format: 1;
-  /** Of the supervisor. */
+  /** The supervisor's process ID. */
   readonly pid: number;
-  /** When that process began, see {@link birthOf}; absent: not known. */
+  /** The supervisor's start time, if known. See {@link birthOf}. */
   readonly born?: string;
-  /** Where the supervisor takes orders, and the secret that they must carry. */
+  /** The supervisor's control URL, and the bearer token that it requires. */
   readonly control: { readonly url: string; readonly token: string };
-  /** Whom to believe, and what to show, to call the nodes; absent: they speak no TLS. */
+  /** The CA to trust and the client certificate to present when calling the nodes. Absent if they do not use TLS. */
   readonly tls?: CertificateFiles;
-  /** Nodes that hold each partition; absent: all of the region. */
+  /** The number of replicas of each partition. If absent, every node of the region has one. */
   readonly replication?: number;
   readonly regions: readonly {
     readonly name: string;
     readonly nodes: readonly DevNodeState[];
   }[];
-  /** The NATS server that carries changes between regions; absent where there is none. */
+  /** The NATS server that carries changes between regions. Absent if the cluster does not use NATS. */
   readonly nats?: {
     readonly url: string;
     readonly pid: number | null;
@@ -37,7 +40,7 @@ export interface DevNodeState {
   readonly state: NodeState;
   readonly pid: number | null;
   readonly log: string;
-  /** It was added while the cluster ran, and can be removed again. */
+  /** Set if the node was added while the cluster was running. Such a node can be removed again. */
   readonly added?: true;
 }
 
@@ -56,7 +59,9 @@ export function removeDevState(dataDir: string): void {
   rmSync(stateFile(dataDir), { force: true });
 }
 
-/** What stands in the file, whether its cluster still runs or not; null if there is none. */
+/**
+ * Reads the state file, whether or not its cluster is still running. Returns null if the file is missing or invalid.
+ */
 export function readDevState(dataDir: string): DevState | null {
   try {
     const state = JSON.parse(readFileSync(stateFile(dataDir), 'utf8')) as DevState;
@@ -66,13 +71,16 @@ export function readDevState(dataDir: string): DevState | null {
   }
 }
 
-/** The same, if the supervisor that wrote it is alive. */
+/** Reads the state file, and returns null unless its supervisor is running. */
 export function readRunningDevState(dataDir: string): DevState | null {
   const state = readDevState(dataDir);
   return state !== null && isRunning(state) ? state : null;
 }
 
-/** The same; throws if there is none, and says whether there was. `more`: what to do instead. */
+/**
+ * Reads the state file, and throws unless its supervisor is running. `more` is appended to the error to suggest an
+ * alternative.
+ */
 export function requireRunningDevState(dataDir: string, more = ''): DevState {
   const state = readDevState(dataDir);
   if (state !== null && isRunning(state)) return state;
@@ -80,15 +88,20 @@ export function requireRunningDevState(dataDir: string, more = ''): DevState {
   throw new CliError(`no dev cluster is running in ${dataDir}; ${hint}${more}`);
 }
 
-/** A killed supervisor leaves its file behind, and after a restart of the machine its process id is soon somebody else's. */
+/**
+ * Also compares the start time, because a killed supervisor leaves its file behind and its process ID may be reused,
+ * such as after a reboot.
+ */
 export function isRunning({ pid, born }: DevState): boolean {
   return isAlive(pid) && (born === undefined || born === (birthOf(pid) ?? born));
 }
 
-/** Ticks from the start of the machine to that of the process, as Linux tells them; null: not known here. */
+/**
+ * Returns the start time of a process from Linux's `/proc`, in clock ticks since boot, or null if it is unavailable.
+ */
 export function birthOf(pid: number): string | null {
   try {
-    // The name of the program stands in parentheses and may hold anything, spaces too.
+    // The command name is in parentheses and may contain any character, including spaces.
     const [, rest = ''] = /\) (.*)$/s.exec(readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? [];
     return rest.split(' ')[19] ?? null;
   } catch {

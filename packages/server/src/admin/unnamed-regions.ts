@@ -8,7 +8,10 @@ export function configuredRegions({ region: own, regions }: Settings): string[] 
   return regions.map(({ region }) => region).filter((region) => region !== own);
 }
 
-/** Until another region contacts a rebuilt region, only its settings tell it that it is not alone (I19, I20). */
+/**
+ * Warns if the cluster has other regions but the node's settings list none. Until another region contacts a rebuilt
+ * region, only its settings show that other regions exist (I19, I20).
+ */
 export function unnamedRegionWarnings(
   settings: Settings,
   regions: readonly Pick<RegionStatus, 'region' | 'state'>[],

@@ -13,7 +13,7 @@ export function peerWarning({ node, detail }: { readonly node: string; readonly 
   return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };
 }
 
-/** What `skerry status` and the console show about an upgrade that is not complete. */
+/** The warnings that `skerry status` and the console show about an incomplete upgrade. */
 export function upgradeWarnings(status: UpgradeStatus | null, configuredVersion: string): Warning[] {
   if (status === null) return [];
   const rejected = status.regions.flatMap(({ region, rejection }) =>

@@ -11,11 +11,11 @@ export interface Admitted<R extends Admitted<R>> {
   isInReserve: boolean;
   readonly arrivedMs: number;
   startedMs: number;
-  /** How many requests had left the queue's service when this one started. */
+  /** The number of requests that had released their slots when this one started. */
   finishedBefore: number;
   /** The timeout, or null if the request must not be rejected. */
   readonly rejectAfterMs: number | null;
-  /** What the request counts against the queue's memory limit while it waits. */
+  /** The bytes that the request counts against the queue's memory limit while it waits. */
   readonly waitingBytes: number;
 }
 
@@ -47,7 +47,10 @@ export interface AdmissionHost<R> {
 
 const tickMs = 50;
 const ticksPerPeriod = 5;
-/** A request that takes longer waits for a quorum or a lock. It is no load, and stops counting against the limit. */
+/**
+ * A request that takes longer than this is waiting for a quorum or a lock. It causes no load, so it stops counting
+ * against the limit.
+ */
 const stalledMs = 500;
 /** A client with at most this many open requests is light. Light clients share a reserve beyond the limit, so they rarely wait. */
 const lightMax = 8;
@@ -56,9 +59,12 @@ const lightReserve = 64;
 const creditPerShare = 1.5;
 /** Every client may have this many requests open in a queue, however busy the node is. */
 export const creditMin: number = 2 * lightMax;
-/** The keys and conditions of the reads that wait in a patient queue. */
+/** The memory limit for the keys and conditions of the reads that wait in a patient queue. */
 const waitingBytesMax = 64 * 1_024 * 1_024;
-/** Busy clients may fill this part of a patient queue, so that a herd of one token cannot lock out the others (I17). */
+/**
+ * The fraction of a patient queue that busy clients may fill, so that a burst from one token cannot lock out the others
+ * (I17).
+ */
 const busyShare = 0.9;
 
 /**
@@ -75,7 +81,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
   readonly #host: AdmissionHost<R>;
   readonly #limit = new ConcurrencyLimit();
   readonly #policy = new ShedPolicy();
-  /** The flows that have waiting requests, next in turn first. */
+  /** The flows that have waiting requests, in round-robin order. */
   readonly #backlog = new Set<Flow<R>>();
   /** Started requests, oldest first. Finished ones leave when they reach the front. */
   readonly #started = new Fifo<R>();
@@ -121,7 +127,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
       this.#busy++;
     }
     if (this.#backlog.size === 0 && this.#room > 0) return this.#start(request, flow, request.arrivedMs);
-    // With many clients in line, the reserve would let a few of them overtake the others again and again.
+    // With many clients queued, the reserve would let a few of them overtake the others repeatedly.
     if (isLight && flow.waiting.size === 0 && this.#reserveCount + this.#backlog.size < lightReserve) {
       request.isInReserve = true;
       this.#reserveCount++;
@@ -135,7 +141,9 @@ export class AdmissionQueue<R extends Admitted<R>> {
     if (!this.isPatient) this.#policy.arrived();
   }
 
-  /** `respondedMs` is null if the request was canceled or failed, which says nothing about the load. */
+  /**
+   * `respondedMs` is null if the request was canceled or failed, because its duration then does not indicate the load.
+   */
   remove(request: R, flow: Flow<R>, respondedMs: number | null): void {
     const { phase } = request;
     if (phase === 'queued') this.#dequeue(request, flow);
@@ -148,7 +156,10 @@ export class AdmissionQueue<R extends Admitted<R>> {
     this.#grant(flow);
   }
 
-  /** `servedMs` is null if the node has not served the request yet. The wait that follows says nothing about the load. */
+  /**
+   * Frees the slot of a request that waits for other regions. That wait does not indicate the load, so it is not
+   * sampled. `servedMs` is null if the node has not served the request yet.
+   */
   park(request: R, flow: Flow<R>, servedMs: number | null): void {
     const { phase } = request;
     if (phase !== 'started' && phase !== 'stalled') return;
@@ -197,7 +208,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
     this.#startedCount--;
     this.#finishedCount++;
     if (this.#backlog.size === 0 || this.#isDrainDue) return;
-    // The responses of this turn leave first, and free all their slots.
+    // Defer the drain until all responses of this turn have been sent and have freed their slots.
     this.#isDrainDue = true;
     this.#host.later(0, this.#drain);
   }
@@ -222,7 +233,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
     this.#isDrainDue = false;
     const nowMs = this.#host.nowMs();
     this.#policy.update(nowMs);
-    // A flow that is added again is visited again, after the others.
+    // A `Set` iterator revisits a flow that is deleted and added again, which gives round-robin order.
     for (const flow of this.#backlog) {
       if (this.#room <= 0) return;
       let quantum = Math.ceil(this.#room / this.#backlog.size);

@@ -154,7 +154,7 @@ describe('a burst without a quorum', () => {
 });
 
 describe('the responses to reads that complete together', () => {
-  /** Returns the most responses of one turn. */
+  /** Returns the highest number of responses sent in one turn. */
   function mostPerTurn(valueBytes: number, count: number): number {
     const node = new Node();
     const herd = new FrontEnd(node);

@@ -1,13 +1,14 @@
 const limitMin = 8;
-/** A burst on an idle node starts with this many requests, because nothing is known yet of what they cost. */
+/** A burst on an idle node starts with this many requests, because their cost is still unknown. */
 const limitInitial = 32;
 const limitMax = 4_096;
-/** How long admitted requests may delay those of other clients: per busy client, and in all. */
+/** How long admitted requests may delay those of other clients: per busy client, and in total. */
 const delayMsPerClient = 15;
 const delayMsShared = 50;
 /**
- * A client that delays nobody else gets large batches. When the CPU is short, a round takes long whatever is in it, and a lower limit
- * only lowers the throughput. The allowed delay therefore rises as the limit falls toward one full batch.
+ * A client that delays no other client gets large batches. Under CPU starvation, a round is slow regardless of its
+ * size, and a lower limit only lowers the throughput. The allowed delay therefore rises as the limit falls toward one
+ * full batch.
  */
 const delayMsAloneMin = 100;
 const delayMsAloneMax = 300;
@@ -17,7 +18,7 @@ const gain = 0.75;
 /** Responses report a delay one round late, so the limit overshoots. It grows more slowly where that would delay other clients. */
 const growthShared = 1 / 2;
 
-/** Who else uses a queue: nobody, only clients of other nodes, or clients of this node. */
+/** The other users of a queue: none, only clients of other nodes, or clients of this node. */
 export type Sharing = 'none' | 'remote' | 'local';
 
 /**
@@ -44,7 +45,10 @@ export class ConcurrencyLimit {
     if (change < 0 || isReached) this.value = Math.min(limitMax, Math.max(limitMin, this.value + change));
   }
 
-  /** Moves an unused limit toward its initial value, because the next requests may cost more. Returns false once it is there. */
+  /**
+   * Moves an unused limit toward its initial value, because the next requests may cost more. Returns false once the
+   * limit is at or below that value.
+   */
   decay(): boolean {
     if (this.value <= limitInitial) return false;
     this.value = Math.max(limitInitial, 0.9 * this.value);
@@ -69,6 +73,6 @@ interface Sample {
   readonly overlapping: number;
   readonly busyClients: number;
   readonly sharing: Sharing;
-  /** The limit holds requests back. */
+  /** Whether demand has reached the limit. The limit grows only then. */
   readonly isReached: boolean;
 }

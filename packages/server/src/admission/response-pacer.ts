@@ -2,7 +2,7 @@ import { Fifo } from '@skerry/base';
 import type { NodeAnswer } from '@skerry/replica';
 import { answerBytes } from '../clients/answer-bytes.ts';
 
-/** Encoding and sending this much takes a few milliseconds. */
+/** The byte budget of one turn. Encoding and sending this much takes a few milliseconds. */
 const turnBytes = 1_024 * 1_024;
 /** A small response still costs a write to its socket. Consecutive responses to one connection share that write. */
 const overheadBytes = 8 * 1_024;
@@ -21,7 +21,7 @@ export interface PacerHost<R> {
 export class ResponsePacer<R extends { readonly source: object }> {
   readonly #host: PacerHost<R>;
   readonly #waiting = new Fifo<{ readonly request: R; readonly answer: NodeAnswer }>();
-  /** It is positive only while no response waits, or while the waiting ones are being sent. */
+  /** The remaining byte budget. It is positive only while the queue is empty or being drained. */
   #roomBytes = turnBytes;
   #lastSource: object | null = null;
 

@@ -1,6 +1,6 @@
 import type { ClientConnection } from './connection.ts';
 
-/** Each costs a write to its socket. */
+/** Each connection costs one socket write. */
 const connectionsPerTurn = 64;
 
 type Listener = Pick<ClientConnection, 'sendFrame' | 'updateFeatures'>;

@@ -1,9 +1,9 @@
 import { contentBytes, programResultBytes, type Answer, type ValueView } from '@skerry/protocol';
 
-/** What a message costs beside its keys and values, about. */
+/** The approximate size of a message, excluding its keys and values. */
 const overheadBytes = 64;
 
-/** About how many bytes an answer takes in a frame; used for limits, so it need not be exact. */
+/** Estimates the encoded size of a response. The result is used only for limits, so it need not be exact. */
 export function answerBytes(answer: Answer): number {
   switch (answer.kind) {
     case 'key':

@@ -2,18 +2,21 @@ import type { Duplex } from 'node:stream';
 import { writeNow } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 
-/** What a connection needs of its WebSocket. */
+/** The part of a WebSocket that a connection uses. */
 export interface ClientSocket {
   readonly readyState: number;
   readonly OPEN: number;
-  /** Bytes that the system has not taken yet. */
+  /** Bytes that have not been written to the kernel yet. */
   readonly bufferedAmount: number;
-  /** `taken`: the system has it. `fin`: the last piece of its message. */
+  /** Calls `taken` once the kernel has accepted the data. `fin` marks the last fragment of a message. */
   send(data: Uint8Array, options: { readonly binary: boolean; readonly fin: boolean }, taken: () => void): void;
-  /** Sends a whole message of less than 64 KiB, without telling when the system has it. `data` may be sent to other sockets too. */
+  /**
+   * Sends an unfragmented message of less than 64 KiB, with no completion callback. `data` may be sent to other sockets
+   * too.
+   */
   sendShort?(data: Uint8Array): void;
   ping(): void;
-  /** No more is read. */
+  /** Stops reading from the socket. */
   pause(): void;
   resume(): void;
   close(code: number, reason: string): void;
@@ -23,20 +26,26 @@ export interface ClientSocket {
   on(event: 'error', listener: (error: Error & { readonly code?: string }) => void): void;
 }
 
-/** The first byte of a frame that is a whole binary message (RFC 6455, section 5.2). */
+/** The first byte of a frame that holds an unfragmented binary message (RFC 6455, section 5.2). */
 const finalBinary = 0x82;
-/** A shorter length stands in the second byte. This value says that two more bytes have it. */
+/**
+ * A payload length below this value fits in the frame's second byte. This value means that the length is in the next
+ * two bytes.
+ */
 const twoByteLength = 126;
 
 /**
- * Frames short messages for the sockets of one node. `ws` frames a message for each socket, and writes header and payload as two buffers.
- * When one change goes to thousands of sockets, that costs more than everything else besides the system call.
+ * Frames short messages for the sockets of one node. `ws` frames a message for each socket, and writes header and
+ * payload as two buffers. When one change goes to thousands of sockets, that is the largest cost after the system call.
  */
 export class ShortMessages {
   #data: Uint8Array | null = null;
   #frame: Buffer = Buffer.alloc(0);
 
-  /** `webSocket` must not compress, because `ws` would then queue frames, which these would overtake. */
+  /**
+   * Adds `sendShort` to `webSocket`. Compression must be off, because `ws` would then queue frames and short messages
+   * would overtake them.
+   */
   extend(webSocket: WebSocket, socket: Duplex): ClientSocket {
     return Object.assign(webSocket, { sendShort: (data: Uint8Array) => writeNow(socket, this.#frameOf(data)) });
   }

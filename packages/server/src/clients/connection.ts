@@ -29,17 +29,20 @@ import type { ClientSocket } from './client-socket.ts';
 import { Inbox, type InboxHost } from './inbox.ts';
 import { Outbox } from './outbox.ts';
 
-/** Close code of a connection that the node ends for the client's fault; the reason and the goodbye say which. */
+/**
+ * The close code for a connection that the node closes because of a client error. The close reason and the goodbye
+ * message name the error.
+ */
 export const goodbyeCloseCode = 4_000;
-/** RFC 6455: the endpoint goes away. */
+/** The "going away" close code of RFC 6455. */
 const goingAwayCloseCode = 1_001;
-/** How long the client may take to answer a close, and to take the next part of what is still to be sent. */
+/** How long a closing connection waits for the client to acknowledge the close, or to read more of the unsent data. */
 const closeMsMax = 1_000;
 /** Lease renewals may exceed the limit of open requests by this factor, so that a client's other calls cannot cost it a lease. */
 const renewalSlack = 2;
 const fewRequests = 4;
 
-/** What a connection needs of its gateway. */
+/** The part of the gateway that a connection uses. */
 export interface ConnectionHost extends InboxHost {
   readonly cluster: string;
   readonly limits: ClientLimits;
@@ -47,7 +50,7 @@ export interface ConnectionHost extends InboxHost {
   later(delayMs: number, run: () => void): void;
   /** Absent if the node has no access control. */
   readonly callerOf?: ((token: string) => Caller) | undefined;
-  /** The welcome to send now. */
+  /** Returns the current welcome message. */
   welcome(): ServerMessage;
   /** The same object until its content changes. */
   features(): FeaturesMessage;
@@ -55,7 +58,7 @@ export interface ConnectionHost extends InboxHost {
   seenVersion(): number;
   /** The positions that changed since `version`. */
   seenSince(version: number): SeenMessage;
-  /** The connection has something to send at the end of this turn. */
+  /** Schedules a flush of the connection at the end of this turn. */
   touched(connection: ClientConnection): void;
   countRequest(operation: string): void;
   countError(code: ErrorCode): void;
@@ -66,7 +69,7 @@ export interface ConnectionHost extends InboxHost {
 /** One client's WebSocket: its handshake, its limits and its responses. */
 export class ClientConnection implements RequestOwner {
   readonly #socket: ClientSocket;
-  /** Bytes that came so far, those of unfinished messages included. */
+  /** Returns the total bytes received, including those of incomplete messages. */
   readonly #heardBytes: () => number;
   readonly #host: ConnectionHost;
   readonly #caller: Caller;
@@ -84,10 +87,10 @@ export class ClientConnection implements RequestOwner {
   #knowsSchemas = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
-  /** New requests are answered with STOPPING, and the goodbye follows the last answer. */
+  /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
   #stopping = false;
   #heardAtMs: number;
-  /** `#heardBytes` when they were last looked at. */
+  /** The value of `#heardBytes` at the last check. */
   #bytesSeen = 0;
   #pinged = false;
 
@@ -115,7 +118,8 @@ export class ClientConnection implements RequestOwner {
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
     socket.on('pong', () => this.#heard());
     socket.on('close', () => this.#end());
-    // Not a WebSocket frame, or far beyond the limit: ws has closed already, with the code that RFC 6455 has for it.
+    // The client sent an invalid or far oversized frame. `ws` has already closed the socket with the matching RFC 6455
+    // code.
     socket.on('error', (error) => {
       host.countGoodbye(error.code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH' ? 'FRAME_TOO_LARGE' : 'MALFORMED_FRAME');
     });
@@ -151,7 +155,10 @@ export class ClientConnection implements RequestOwner {
     return this.#knowsAddedFields ? answer : withoutAddedFields(answer);
   }
 
-  /** A connection with few open requests is unlikely to get another response in this turn, so its events need not wait for one. */
+  /**
+   * Sends watch events immediately if it can, and returns whether it did. A connection with few open requests is
+   * unlikely to get another response in this turn, so batching would gain nothing.
+   */
   #sendsAtOnce(requestId: RequestId, answer: WatchPage): boolean {
     if (answer.reset !== undefined || answer.more === true || answer.events.length === 0) return false;
     if (!this.#knowsAddedFields || this.#source.open.size > fewRequests) return false;
@@ -180,9 +187,9 @@ export class ClientConnection implements RequestOwner {
     this.#host.touched(this);
   }
 
-  /** A message for all clients, encoded once by the caller, is sent past the answers of this turn. */
+  /** Sends an already encoded broadcast frame, ahead of this turn's responses. */
   sendFrame(frame: Uint8Array): void {
-    // A client that is stuck learns of it from a later answer or at its next connection.
+    // A stuck client gets the information from a later response, or when it reconnects.
     if (this.#greeted && !this.#ended && !this.#outbox.stuck) this.#outbox.sendFrame(frame);
   }
 
@@ -196,7 +203,7 @@ export class ClientConnection implements RequestOwner {
     }
     if (this.#paging.size > 0 && this.#outbox.low) this.#askForPage();
     const bytes = this.#heardBytes();
-    // A part of a large frame, that takes long to come.
+    // Part of a large frame counts as activity, because the full frame may take long to arrive.
     if (bytes !== this.#bytesSeen) this.#heard();
     this.#bytesSeen = bytes;
     const silentMs = nowMs - this.#heardAtMs;
@@ -222,7 +229,7 @@ export class ClientConnection implements RequestOwner {
     if (this.#ended) return;
     this.#host.countGoodbye(code);
     if (this.#outbox.stuck) {
-      // It would not read the goodbye either; what is queued in the socket is given back.
+      // The client would not read the goodbye either. Terminating frees the data queued in the socket.
       this.#end();
       this.#socket.terminate();
       return;
@@ -234,7 +241,7 @@ export class ClientConnection implements RequestOwner {
     this.#terminateUnlessSending(this.#socket.bufferedAmount);
   }
 
-  /** Data that is still moving over a slow link may finish. */
+  /** Terminates the socket once it stops draining, so that a transfer over a slow link can finish. */
   #terminateUnlessSending(unsentBytes: number): void {
     this.#host.later(closeMsMax, () => {
       const { bufferedAmount } = this.#socket;
@@ -285,7 +292,8 @@ export class ClientConnection implements RequestOwner {
         else this.#cancel(message.requestId);
         return;
       case 'features':
-        // This message replaces both cancellations.
+        // This message replaces the two special `cancel` messages above, with which earlier clients announce their
+        // capabilities.
         this.#knowsSchemas = message.features.includes(schemasFeature);
         this.#outbox.isEarlier = false;
         this.#announceFeatures();
@@ -364,7 +372,10 @@ export class ClientConnection implements RequestOwner {
     }
   }
 
-  /** Precedes a response, so that the client knows which positions the response reflects. */
+  /**
+   * Sends the node's applied positions if they changed. They precede a response, so that the client knows which
+   * positions the response reflects.
+   */
   #tellSeen(): void {
     const version = this.#host.seenVersion();
     if (version === this.#seenVersion) return;

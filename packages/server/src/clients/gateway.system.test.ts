@@ -31,7 +31,7 @@ const value = (bytes: number): Answer => ({
 });
 const hello = { kind: 'hello', protocolVersion, cluster: null } as const;
 
-/** The counter of a metric, for a label value. */
+/** Returns the value of the first metric line that matches `line`. */
 async function counter(server: TestServer, line: RegExp): Promise<number> {
   const text = await (await fetch(`${server.adminUrl}/metrics`)).text();
   const found = text.split('\n').find((candidate) => line.test(candidate));
@@ -313,7 +313,7 @@ describe('connections that stall', () => {
     expect(server.replica.of('cancel')).toEqual([{ kind: 'cancel', handle }]);
   });
 
-  /** So many pages, of a state or of changes that were missed, each sent when it is asked for. */
+  /** Makes the replica serve `count` pages of the current state or of missed changes, each on request. */
   function pagesOf(server: TestServer, count: number, of: 'state' | 'missed' = 'state'): void {
     const left = new Map<number, number>();
     const page = (handle: number): Answer => {
@@ -334,10 +334,10 @@ describe('connections that stall', () => {
     client.socket.pause();
     client.request(1, watch);
     let asked = -1;
-    // What the kernel's buffers take is not behind.
+    // Pages that fit in the kernel's buffers do not count as a backlog.
     while (server.replica.of('watchReady').length > asked) {
       asked = server.replica.of('watchReady').length;
-      // That no page is asked for any more is told by nothing but time.
+      // No event shows that the server has stopped requesting pages, so the test has to wait.
       await new Promise((resolve) => setTimeout(resolve, 300));
     }
     expect(asked).toBeLessThan(90);
@@ -365,7 +365,7 @@ describe('connections that stall', () => {
         'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n',
     );
     await new Promise((resolve) => socket.once('data', resolve));
-    // A binary frame that announces 100 bytes and brings one.
+    // A binary frame that declares 100 bytes but contains only one.
     socket.write(Buffer.from([0x82, 0x80 | 100, 0, 0, 0, 0, 1]));
     socket.resetAndDestroy();
     const client = await TestClient.greeted(server.clientUrl);

@@ -35,25 +35,31 @@ export interface ClientGatewayOptions {
   readonly limits: ClientLimits;
   readonly replicaLimits: ReplicaLimits;
   readonly requests: OpenRequests;
-  /** Default: only pages of this machine are let in. */
+  /** The allowed browser origins. By default, only pages served from this machine may connect. */
   readonly origins?: Origins;
-  /** Who comes with a token; null: with none. Default: everybody may do all. */
+  /** Maps a token (null if the client sent none) to a caller. By default, every client has full access. */
   readonly callerOf?: (token: string | null) => Caller;
-  /** Births of client ids are taken from it. */
+  /** The cluster clock, from which clients take the creation time in their IDs. */
   readonly clusterNowMs: () => number;
 }
 
-/** How often connections are looked at. */
+/** The interval between periodic connection checks. */
 const checkMs = 250;
 /** With this many connections, one check in three is enough. A revoked token still loses its connection within a second. */
 const manyConnections = 500;
-/** ws refuses a frame by its header above this many times the limit; below, the client is told by a goodbye. */
+/**
+ * `ws` rejects a frame from its header if it exceeds the limit by this factor. A smaller oversized frame gets a goodbye
+ * message.
+ */
 const frameSlack = 2;
-/** Thousands of clients can say hello in one turn, and writing to all their sockets at once would delay heartbeats. */
+/**
+ * Thousands of clients can send a hello in one turn, and writing to all their sockets in that turn would delay
+ * heartbeats.
+ */
 const flushesAtOnce = 256;
 const paths: ReadonlySet<string> = new Set(['/', '/v1/ws']);
 
-/** All clients that are connected by WebSocket. */
+/** Accepts and manages all WebSocket client connections. */
 export class ClientGateway implements ConnectionHost {
   readonly #options: ClientGatewayOptions;
   readonly #sockets: WebSocketServer;
@@ -65,19 +71,21 @@ export class ClientGateway implements ConnectionHost {
   readonly #origins: Origins;
   readonly #short: ShortMessages = new ShortMessages();
   readonly #seen: SeenView = new SeenView();
-  /** Runs while there are connections to look at: an idle node is not woken up for nothing. */
+  /** Runs only while connections exist, so that an idle node is not woken up. */
   #checker: NodeJS.Timeout | undefined;
   #checkedAtMs = 0;
   #checkCount = 0;
   #turn = 0;
-  /** Somebody asked for the number of this turn, so the next one gets another. */
+  /** Whether an increment of `#turn` is scheduled. The counter advances only after a turn in which it was read. */
   #turnEnds = false;
-  /** Until the node takes part, and from when it stops. */
+  /** True until the node is ready, and again once it starts to shut down. */
   #refusing = true;
-  /** Said to whoever connects while nobody is served; null: the connection is refused. */
+  /**
+   * The goodbye message for clients that connect while the node is not ready. If null, the upgrade is refused instead.
+   */
   #absence: GoodbyeMessage | null = null;
   readonly backlog: ConnectionHost['backlog'] = new Set();
-  /** Requests by operation, error answers and goodbyes by code, since the start. */
+  /** Counts since startup: requests by operation, and error responses and goodbyes by code. */
   readonly requestCounts: Map<string, number> = new Map();
   readonly errorCounts: Map<string, number> = new Map();
   readonly goodbyeCounts: Map<string, number> = new Map();
@@ -119,14 +127,14 @@ export class ClientGateway implements ConnectionHost {
     this.#absence = null;
   }
 
-  /** Until {@link start}, whoever connects is told why nobody is served. */
+  /** Drains the open connections, and rejects new ones with the given reason until {@link start} is called. */
   turnAway(absence: Pick<GoodbyeMessage, 'code' | 'detail'>): void {
     this.#absence = { kind: 'goodbye', ...absence };
     this.#refusing = true;
     for (const connection of this.#connections) connection.stop();
   }
 
-  /** An HTTP client wants to go on by WebSocket. */
+  /** Handles an HTTP request to upgrade to WebSocket. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     if (!paths.has(pathOf(originForm(request.url ?? '')))) {
       refuseUpgrade(socket, 'NOT_FOUND');
@@ -155,7 +163,7 @@ export class ClientGateway implements ConnectionHost {
       refuseUpgrade(socket, 'OVERLOADED');
     } else {
       this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
-        // The upgraded socket of an HTTP server is one of TCP or TLS, and counts what it reads.
+        // An HTTP server's upgraded socket is a TCP or TLS socket, so it has `bytesRead`.
         const heardBytes = (): number => (socket as Duplex & { readonly bytesRead?: number }).bytesRead ?? 0;
         this.#connections.add(new ClientConnection(this.#short.extend(webSocket, socket), this, heardBytes, caller));
         if (this.#checker !== undefined) return;
@@ -165,7 +173,7 @@ export class ClientGateway implements ConnectionHost {
     }
   }
 
-  /** Answers of the turn have been handed out: one frame per connection that has any. */
+  /** Called after the turn's responses have been dispatched. Sends one frame to each connection that has responses. */
   endTurn(): void {
     let left = Math.min(this.#touched.size, flushesAtOnce);
     for (const connection of this.#touched) {
@@ -176,13 +184,13 @@ export class ClientGateway implements ConnectionHost {
     }
   }
 
-  /** The directory, a role or a leader changed. */
+  /** Called when the member directory, a role or a leader changes. */
   setDirectory(entries: readonly DirectoryEntry[], status: NodeStatus): void {
     this.#members.set(entries, status);
     this.#sendMembers();
   }
 
-  /** A region, or one of its addresses, came or went. */
+  /** Called when a region or one of its addresses is added or removed. */
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
     this.#members.setRegions(entries);
     this.#sendMembers();
@@ -192,7 +200,7 @@ export class ClientGateway implements ConnectionHost {
     return this.#members.features;
   }
 
-  /** What the node has applied; called before the answers of a turn are handed out, since they rest on it. */
+  /** Records the node's applied positions. Call it before dispatching a turn's responses, which depend on them. */
   setSeen(seen: Seen): void {
     this.#seen.set(seen);
   }
@@ -206,8 +214,8 @@ export class ClientGateway implements ConnectionHost {
   }
 
   /**
-   * A planned stop: requests that are open are answered, then clients are told to move. After `drainMs` they are told
-   * whatever is open.
+   * Shuts down gracefully: open requests complete, and then clients are told to reconnect elsewhere. After `drainMs`,
+   * the remaining connections close even if they have open requests.
    */
   async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
     this.#refusing = true;
@@ -218,7 +226,7 @@ export class ClientGateway implements ConnectionHost {
     this.#sockets.close();
   }
 
-  /** Ends everything without a word. */
+  /** Closes all connections without a goodbye message. */
   terminate(): void {
     this.#refusing = true;
     this.#stopChecking();
@@ -265,7 +273,7 @@ export class ClientGateway implements ConnectionHost {
         txnOperationsMax: replicaLimits.txnOperationsMax,
         listLimitMax: replicaLimits.listLimitMax,
         frameBytesMax: limits.frameBytesMax,
-        // Of both kinds, which is what clients know the limit as.
+        // Clients expect one limit that covers both calls and watches.
         requestsOpenMax: limits.requestsOpenMax + limits.watchesMax,
       },
       members,
@@ -275,7 +283,7 @@ export class ClientGateway implements ConnectionHost {
   }
 
   touched(connection: ClientConnection): void {
-    // What a connection says outside a turn's answers (refusals) is sent at the end of this turn, too.
+    // Messages that do not come from the replica, such as refusals, must also be flushed at the end of this turn.
     this.#flushSoon();
     this.#touched.add(connection);
   }
@@ -327,7 +335,8 @@ export class ClientGateway implements ConnectionHost {
 
   #check(): void {
     const nowMs = performance.now();
-    // After a pause of this process, what the clients sent meanwhile has not been read yet: look again next time.
+    // After a pause of this process, data that the clients sent is still unread and they would appear idle, so skip
+    // this check.
     const paused = nowMs - this.#checkedAtMs > 2 * checkMs;
     this.#checkedAtMs = nowMs;
     if (paused || (this.#connections.size >= manyConnections && ++this.#checkCount % 3 !== 0)) return;

@@ -6,11 +6,11 @@ type Message = ClientMessage | RefusedRequest;
 /** The time per turn for one client's messages, and for those of all clients that have a backlog. Raft gets the rest of the turn. */
 const sliceMsMax = 2;
 const turnMsMax = 4;
-/** Messages between two readings of the clock. */
+/** The number of messages handled between two clock reads. */
 const batchSize = 16;
 
 export interface InboxHost {
-  /** Milliseconds from any origin; never goes back. */
+  /** A monotonic clock, in milliseconds. */
   nowMs(): number;
   /** Identifies the current iteration of the event loop. */
   turn(): number;
@@ -37,7 +37,10 @@ export class Inbox {
   #frames: (readonly Message[])[] = [];
   /** The next message of the first frame. */
   #next = 0;
-  /** The turn of the last call to {@link read}, when its slice ends, and how many messages it has handled. */
+  /**
+   * The turn of the last call to {@link read}, the end of its time slice, and the number of messages handled in that
+   * turn.
+   */
   #turn = Number.NaN;
   #endMs = 0;
   #count = 0;

@@ -11,14 +11,17 @@ import { releaseField, type DirectoryEntry, type NodeStatus, type RegionDirector
 
 const fixedFeatures: readonly string[] = [...nodeFeatures.features, releaseField];
 
-/** What clients are told of the cluster: the members of this region, who leads, and where other regions take clients. */
+/**
+ * The cluster topology that is sent to clients: this region's members and partition leaders, and the client URLs of all
+ * regions.
+ */
 export class MembersView {
   /** A new object whenever the voting regions change. */
   features: FeaturesMessage = { kind: 'features', features: fixedFeatures };
   readonly #region: RegionId;
   #members: readonly Member[] = [];
   #leaders: readonly (NodeId | null)[];
-  /** null until the replica has told of any. */
+  /** Null until the replica has reported the regions. */
   #regions: readonly RegionClients[] | null = null;
 
   constructor(region: RegionId, partitionCount: number) {
@@ -38,7 +41,7 @@ export class MembersView {
     this.#leaders = leaders;
   }
 
-  /** A region that was evicted is none of the cluster's: nobody is sent there. */
+  /** Omits evicted regions, so that clients do not fail over to them. */
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
     const voters = entries.find(({ self }) => self)?.voters;
     if (voters !== undefined && !this.features.features.includes(votersField(voters)))
@@ -49,7 +52,7 @@ export class MembersView {
   }
 }
 
-/** Without the nodes that have not announced themselves yet. */
+/** Omits the nodes that have not announced their URL yet. */
 function urlsOf(nodes: readonly { readonly clientUrl: string }[]): string[] {
   return nodes.map(({ clientUrl }) => clientUrl).filter((url) => url !== '');
 }

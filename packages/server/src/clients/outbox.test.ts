@@ -23,7 +23,7 @@ beforeEach(() => {
   });
 });
 
-/** All that is sent passes, in as many turns as it takes. */
+/** Lets all sent data through the socket, for as many turns as it takes. */
 function passAll(): void {
   socket.pass();
   while (nextTurns.length > 0) {
@@ -45,7 +45,9 @@ const watched = (requestId: number, cursor: string, bytes: number): ServerMessag
 });
 const pong: ServerMessage = { kind: 'pong', nonce: 1 };
 
-/** What came out, in order: request ids, cursors of watches, kinds of all else. */
+/**
+ * The sent messages in order: the request ID of a response, the cursor of a watch, or the kind of any other message.
+ */
 function order(): (number | string)[] {
   return socket.frames.flat().map((message) => {
     if (message.kind !== 'answer') return message.kind;

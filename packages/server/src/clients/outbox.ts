@@ -9,50 +9,57 @@ import type { ClientLimits } from '../limits.ts';
 import { answerBytes } from './answer-bytes.ts';
 import type { ClientSocket } from './client-socket.ts';
 
-/** A frame is closed when its messages come to about this many bytes: a tenth of a second at 5 Mbit/s. */
+/** The approximate size at which a frame is complete. It takes a tenth of a second at 5 Mbit/s. */
 const frameBytes = 64 * 1_024;
-/** What is larger waits behind all that is not. */
+/** Messages of at least this size wait behind all smaller ones. */
 const largeBytes = 16 * 1_024;
-/** So much is given to the socket before it has taken what it has. What is not given yet can be overtaken. */
+/** The limit of unsent bytes in the socket. The rest stays in the outbox, where small messages can overtake it. */
 const windowBytes = 128 * 1_024;
-/** A fast line takes all at once. After so much, which takes some 2 ms, it is the turn of the others. */
+/**
+ * The byte budget per turn, which takes about 2 ms to send. A fast link never applies backpressure, so it would
+ * otherwise starve other connections.
+ */
 const turnBytes = 1_024 * 1_024;
 
 export interface OutboxOptions {
   readonly limits: ClientLimits;
   readonly nowMs: () => number;
-  /** Tells turns apart. */
+  /** Identifies the current turn. */
   readonly turn: () => number;
   readonly nextTurn: (run: () => void) => void;
-  /** Called when the socket took something and {@link Outbox.low} is true. */
+  /** Called when the socket has written data and {@link Outbox.low} is true. */
   readonly onLow: () => void;
 }
 
 /**
- * What one client is to be sent. Messages of a turn go as one frame, or a few when they are large. On a slow line they wait
- * here rather than in the socket, so that a pong or a small answer passes megabytes that came before it. When too much waits,
- * the client's own requests are not read meanwhile.
+ * The send queue of one client. The messages of a turn go out as one frame, or several if they are large. On a slow
+ * link they wait here rather than in the socket, so that a pong or a small response can overtake megabytes of earlier
+ * data. While the backlog is too large, the node stops reading the client's requests.
  *
- * What must stay in order: `seen` before the answers that rest on it, the answers to one watch, and a goodbye after all.
+ * Three orders are preserved: `seen` precedes the responses that depend on it, the responses of one watch stay in
+ * order, and a goodbye comes last.
  */
 export class Outbox {
   readonly #socket: ClientSocket;
   readonly #options: OutboxOptions;
-  /** The client has not said that it knows all types of values. */
+  /**
+   * True until the client announces that it supports all value types. Until then, messages are converted with
+   * `forEarlierClient`.
+   */
   isEarlier = true;
   #small: ServerMessage[] = [];
   #large: ServerMessage[] = [];
-  /** Watches that have an answer in `#large`. */
+  /** Watches that have a response in `#large`. Their later responses must queue behind it. */
   readonly #largeWatches: Set<RequestId> = new Set();
-  /** About, of all messages that wait. */
+  /** The approximate size of all queued messages. */
   #waitingBytes = 0;
-  /** Frames that were made elsewhere; they go before all messages. */
+  /** Frames that are already encoded. They are sent before all queued messages. */
   #frames: Uint8Array[] = [];
-  /** The frame of which the socket has a part. */
+  /** The partially sent frame, and the offset of its next fragment. */
   #begun: { readonly bytes: Uint8Array; at: number } | null = null;
-  /** When the socket last took something while there was too much to be sent; null while the client takes what it gets. */
+  /** When the socket last made progress while the backlog was too large. Null while the client keeps up. */
   #stuckSinceMs: number | null = null;
-  /** What was given to the socket in one turn. */
+  /** The bytes written to the socket in the current turn. */
   #given: { readonly turn: number; bytes: number } = { turn: Number.NaN, bytes: 0 };
   #isDue = false;
 
@@ -61,12 +68,12 @@ export class Outbox {
     this.#options = options;
   }
 
-  /** True while the client's requests are not read. */
+  /** True while the backlog is so large that the client's requests are not read. */
   get stuck(): boolean {
     return this.#stuckSinceMs !== null;
   }
 
-  /** Sent by the next {@link flush}. */
+  /** Queues a message for the next {@link flush}. */
   push(message: ServerMessage): void {
     const bytes = messageBytes(message);
     this.#waitingBytes += bytes;
@@ -80,8 +87,8 @@ export class Outbox {
   }
 
   /**
-   * Sends a response and the `seen` before it at once, if they are small and nothing waits. This is the short path of a change that goes to
-   * thousands of connections. Returns false if they must be pushed.
+   * Sends a response and the `seen` before it immediately, if they are small and the queue is empty. This is the fast
+   * path for a change that goes to thousands of connections. Returns false if the caller must `push` them instead.
    */
   sendAtOnce(seen: ServerMessage | null, response: AnswerMessage): boolean {
     const socket = this.#socket;
@@ -96,23 +103,26 @@ export class Outbox {
     return true;
   }
 
-  /** A whole frame, sent at once or as soon as the one that is begun is complete. */
+  /** Sends an encoded frame immediately, or after the partially sent frame. */
   sendFrame(frame: Uint8Array): void {
     this.#frames.push(frame);
     this.flush();
   }
 
-  /** True if so much waits that nothing may be added that the client did not ask for one by one. */
+  /**
+   * True if the backlog exceeds `unreadBytesMax`. Only messages that the client requested individually may then be
+   * added.
+   */
   get full(): boolean {
     return this.#unsentBytes > this.#options.limits.unreadBytesMax;
   }
 
-  /** True if so little waits that the next page of a watched state may be asked for. */
+  /** True if the backlog is small enough to request the next page of a watch. */
   get low(): boolean {
     return this.#unsentBytes <= this.#options.limits.unreadBytesPause / 4;
   }
 
-  /** True if the client has taken nothing for longer than it may. */
+  /** True if the client has been stuck without reading for longer than `slowConsumerMs`. */
   overdue(nowMs: number): boolean {
     return this.#stuckSinceMs !== null && nowMs - this.#stuckSinceMs > this.#options.limits.slowConsumerMs;
   }
@@ -124,13 +134,13 @@ export class Outbox {
     this.#socket.pause();
   }
 
-  /** Sends everything now, whatever waits; the last act of a connection. */
+  /** Sends all queued messages regardless of the limits. Call it only before closing the connection. */
   flushAll(): void {
     this.#send(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
     this.drop();
   }
 
-  /** Nothing of what waits is sent. */
+  /** Discards all queued messages. */
   drop(): void {
     this.#small = [];
     this.#large = [];
@@ -155,7 +165,7 @@ export class Outbox {
       }
       const frame = (this.#begun ??= this.#nextFrame());
       if (frame === null) return;
-      // In pieces, so that a large message is seen to pass: the socket tells of each when it has taken it.
+      // Send in fragments, so that the socket's callback for each one shows the progress of a large message.
       const piece = frame.bytes.subarray(frame.at, frame.at + frameBytes);
       frame.at += piece.length;
       this.#given.bytes += piece.length;

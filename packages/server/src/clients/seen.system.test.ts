@@ -7,7 +7,7 @@ import { startTestServer, type TestServer } from '../testing/test-server.ts';
 import { until } from '../testing/until.ts';
 import { SeenView } from './seen.ts';
 
-/** Applied entries of origin 5, and settled writes of replica 1, by partition. */
+/** Builds a `Seen` with, for each partition, the applied entries of origin 5 and the promoted writes of replica 1. */
 function seen(version: number, ...partitions: readonly (readonly [applied: number, settled: number])[]): Seen {
   return {
     version,
@@ -19,7 +19,7 @@ function seen(version: number, ...partitions: readonly (readonly [applied: numbe
   };
 }
 
-/** With other positions in the last partition. */
+/** Returns a copy with different positions in the last partition. */
 function withPositions(
   { version, partitions }: Seen,
   ...positions: readonly (readonly [origin: number, sequence: number])[]
@@ -99,7 +99,7 @@ describe('a client', () => {
     await until('the other answers', () => client.of('answer').length === 3);
     expect(client.messages.map(({ kind }) => kind)).toEqual(['welcome', 'seen', 'answer', 'seen', 'answer', 'answer']);
     expect(client.of('seen')[1]?.partitions).toEqual(seen(2, [4, 0]).partitions);
-    // Who is not answered is not told.
+    // A client that gets no response gets no `seen` message either.
     expect(other.of('seen').length).toBe(1);
   });
 

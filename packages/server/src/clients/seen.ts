@@ -4,14 +4,14 @@ import type { Seen } from '@skerry/replica';
 type SeenPartition = Seen['partitions'][number];
 
 /**
- * What the node has applied, kept so that a client is told of the partitions that changed since it was last told. Made
- * once per turn and version, whatever the number of clients.
+ * Tracks the node's applied positions, so that a client receives only the partitions that changed since its last `seen`
+ * message. Clients that have the same version share one message.
  */
 export class SeenView {
   #version = -1;
-  /** By partition: what it has applied, and the version in which that changed. */
+  /** For each partition, its applied positions and the version in which they last changed. */
   readonly #partitions = new Map<number, { readonly seen: SeenPartition; readonly version: number }>();
-  /** Messages of the present version, by the version that the client has. */
+  /** Cached messages for the current version, keyed by the version that the client has. */
   readonly #messages = new Map<number, SeenMessage>();
 
   /** -1 until {@link set}. */
@@ -29,7 +29,7 @@ export class SeenView {
     }
   }
 
-  /** For a client that was last told at `version`; -1: never. */
+  /** Returns the changes since `version`, which is -1 for a client that has received none. */
   since(version: number): SeenMessage {
     const made = this.#messages.get(version);
     if (made !== undefined) return made;

@@ -8,10 +8,13 @@ interface Entry {
 
 const entryOverhead = 256;
 
-/** The JSON of recently read documents, by a hash of their chunks. Readers of one version share a load, also while it is running. */
+/**
+ * Caches the JSON of recently read documents by a hash of their chunks. Concurrent readers of one version share a
+ * single load.
+ */
 export class ContentCache {
   readonly #sizeMax: number;
-  /** The least recently used comes first. */
+  /** Ordered from least to most recently used. */
   readonly #entries = new Map<string, Entry>();
   #size = 0;
 

@@ -2,6 +2,7 @@ import { documentDepthMax } from '@skerry/crdt';
 import { parse } from 'lossless-json';
 import { DocumentError } from './jobs.ts';
 
+/** A JSON object. */
 export type Members = Record<string, unknown>;
 
 /** True for a JSON object, and false for lists and for Automerge's own values, such as dates and counters. */
@@ -9,10 +10,10 @@ export function isMembers(value: unknown): value is Members {
   return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
-/** Parses JSON without rounding integers. Throws {@link DocumentError} for what a document cannot hold. */
+/** Parses JSON without rounding integers. Throws {@link DocumentError} for content that a document cannot hold. */
 export function parseContent(text: string): unknown {
   try {
-    // lossless-json would take a member named __proto__ for the prototype, and JSON.parse reports it as it is.
+    // lossless-json would treat a member named `__proto__` as the prototype, whereas `JSON.parse` keeps it as a member.
     checkMembers(JSON.parse(text), documentDepthMax);
   } catch (error) {
     if (error instanceof SyntaxError)
@@ -53,7 +54,7 @@ export function contentText(value: unknown): string {
   return `{${names.map((name) => `${JSON.stringify(name)}:${contentText(value[name])}`).join(',')}}`;
 }
 
-/** A large float has an exponent, so that it is not taken for an integer when it is sent back. */
+/** Writes a large float with an exponent, so that it is not parsed as an integer when it is sent back. */
 function numberText(value: number): string {
   return Number.isInteger(value) && !Number.isSafeInteger(value) ? value.toExponential() : JSON.stringify(value);
 }

@@ -6,17 +6,17 @@ import { DocumentError, type DocumentJob, type JobResults } from './jobs.ts';
 
 export type DocumentLimits = Pick<ClientLimits, 'documentWorkMsMax' | 'documentMemoryBytesMax'>;
 
-/** This path leads to the compiled worker from the sources as well, which tests run. */
+/** This path resolves to the compiled worker from `dist`, and also from `src`, which the tests run. */
 const entry = new URL('../../dist/documents/document-worker.js', import.meta.url);
 
 /** Jobs up to this size take some tens of milliseconds. */
 const small = { bytesMax: 32 * 1_024, operationsMax: 10_000, workMsMax: 1_000 };
-/** All requests count as one caller, so half as many can wait. */
+/** All requests count as one caller, who may fill only half of the queue. */
 const queueCountMax = 512;
 const cachedCharactersMax = 8 * 2 ** 20;
 
 export interface JobOptions {
-  /** In the document's history. Writers state this number, so it is only a hint. */
+  /** The number of operations in the document's history. Writers supply it, so it is only a hint. */
   readonly operations: number;
   /** A job that has not started is dropped if this returns false. */
   readonly isWanted: () => boolean;

@@ -1,7 +1,10 @@
 import { compareNumber, isInteger, isNumber, LosslessNumber, parse } from 'lossless-json';
 import { contentText, isMembers } from './content.ts';
 
-/* JSON as it was written, for the rules of RFC 6902 that depend on more than the values that a document would store. */
+/*
+ * Parses JSON with its exact digits and duplicate members, for the rules of RFC 6902 that depend on more than the
+ * stored values.
+ */
 
 /** A member that occurs more than once in its object, with its last value. */
 export class Repeated {

@@ -45,7 +45,8 @@ interface Pointer {
 
 function applyOperation(root: Members, operation: unknown, literal: Members): void {
   if (!isMembers(operation)) throw invalid('must be an object');
-  // The last of two would silently turn a test into a write (appendix A.13).
+  // With a duplicate member the last value wins, which could silently turn a test into a write (RFC 6902, appendix
+  // A.13).
   for (const name of ['op', 'path'])
     if (literal[name] instanceof Repeated) throw invalid(`${name} must occur only once`);
   const path = pointerIn(operation, 'path');
@@ -153,7 +154,7 @@ function move(root: Members, from: Pointer, to: Pointer): void {
   put(root, to, { value, inserts: true });
 }
 
-/** Automerge does not take a part of a draft as a value. */
+/** Makes a deep copy, because Automerge does not accept part of a draft as a value. */
 function copyOf(value: unknown): unknown {
   if (Array.isArray(value)) return Array.from(value, copyOf);
   if (!isMembers(value)) return value;

@@ -6,10 +6,10 @@ import { DocumentError, type DocumentJob, type JobResults } from './jobs.ts';
 import { parseLiterals } from './literals.ts';
 import { applyJsonPatch, applyMergePatch } from './patches.ts';
 
-/** Chunks are compressed, so their size does not limit what the node has to hold and send. */
+/** Chunks are compressed, so their size does not bound the JSON that the node has to hold and send. */
 const contentCharactersMax = 16 * 2 ** 20;
 
-/** What a worker does with one job. It may take any amount of time and memory. */
+/** Runs one job in a worker. The job may take any amount of time and memory. */
 export function runJob(engine: DocumentEngine, job: DocumentJob): JobOutcome<JobResults[keyof JobResults]> {
   try {
     return { kind: 'done', result: resultOf(engine, job) };
@@ -20,7 +20,7 @@ export function runJob(engine: DocumentEngine, job: DocumentJob): JobOutcome<Job
     if (/RuntimeError|recursive use of an object|allocation failed/.test(cause)) return { kind: 'crashed', cause };
     if (error instanceof DecodeError)
       return { kind: 'rejected', code: 'WRONG_TYPE', detail: `the key's chunks cannot be loaded: ${error.message}` };
-    // The engine names the place of a value that a document cannot hold.
+    // The engine's error names the path of the value that a document cannot hold.
     if (job.kind === 'patch' && (error instanceof TypeError || error instanceof RangeError))
       return { kind: 'rejected', code: 'BAD_REQUEST', detail: error.message };
     return { kind: 'crashed', cause };

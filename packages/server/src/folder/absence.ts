@@ -1,16 +1,16 @@
 import type { ErrorCode } from '@skerry/protocol';
 import type { ServerConfig } from '../config.ts';
 
-/** Why a node that runs serves nobody, and what to do about it: for `/readyz`, the log, and clients. */
+/** Why a running node does not serve requests, and how to fix it. Reported in `/readyz`, in the log and to clients. */
 export interface Absence {
   readonly code: ErrorCode;
   readonly detail: string;
 }
 
-/** Until the folder is read. */
+/** The reason until the data directory has been read. */
 export const starting: Absence = { code: 'STOPPING', detail: 'the node is starting' };
 
-/** `knownBy` has met the node with another folder. */
+/** The node has lost its data: the peer `knownBy` has seen it with a different data directory. */
 export function lostFolder({ node, autoJoin }: Pick<ServerConfig, 'node' | 'autoJoin'>, knownBy: string): Absence {
   const remedy = autoJoin
     ? 'this happens automatically once every partition has a healthy majority, unless the directory holds outdated data, which needs --rebuild'
@@ -23,7 +23,9 @@ export function lostFolder({ node, autoJoin }: Pick<ServerConfig, 'node' | 'auto
   };
 }
 
-/** The folder is new, and so may the region be. */
+/**
+ * The data directory is empty, and the voters in `waitsFor` have not yet reported whether the region already exists.
+ */
 export function unmetVoters(node: string, waitsFor: readonly string[]): Absence {
   return {
     code: 'NO_LEADER',
@@ -34,7 +36,7 @@ export function unmetVoters(node: string, waitsFor: readonly string[]): Absence 
   };
 }
 
-/** The folder is new, and the region of `knownBy` is not. */
+/** The data directory is empty, but the peer `knownBy` reports that the region already exists without this node. */
 export function noFounder(node: string, knownBy: string): Absence {
   return {
     code: 'NO_LEADER',

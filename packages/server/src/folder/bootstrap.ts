@@ -6,7 +6,10 @@ import { lostFolder, noFounder, unmetVoters, type Absence } from './absence.ts';
 
 export type BootstrapEvents = Pick<BootstrapCheckEvents, 'agreed' | 'lost' | 'unknown'>;
 
-/** Starts the check of an empty data directory, and reports its progress through `reject`. `lostBy` is the result of an earlier start. */
+/**
+ * Starts the check of an empty data directory, and reports through `reject` why the node is not ready. `lostBy` is the
+ * peer that reported the data as lost during an earlier start, or null.
+ */
 export function startBootstrapCheck(
   parts: NodeServerParts,
   events: BootstrapEvents,

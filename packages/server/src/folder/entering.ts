@@ -5,13 +5,14 @@ import type { Logger } from 'pino';
 import type { OpenRequests } from '../requests.ts';
 import { writeAlone } from './past.ts';
 
-/** What a node asks of its own replica, it asks again after this, until it is done. */
+/** The retry delay for requests that the node sends to its own replica. */
 const askAgainMs = 100;
 const orderMs = 10_000;
 
 /**
- * Resolves once this node has applied all that was committed when this was called: only then is a consistent read of all
- * partitions answered. If the node is not admitted, it resolves only once `isStopped`.
+ * Resolves once this node has applied everything that was committed at the time of the call, because only then does a
+ * consistent read of all partitions succeed. If the node is never admitted to the region, it resolves only when
+ * `isStopped` returns true.
  */
 export async function untilWhole(requests: OpenRequests, isStopped = (): boolean => false): Promise<void> {
   const operation = { kind: 'list', prefix: '', after: '', limit: 1, consistent: true, keysOnly: true } as const;
@@ -19,18 +20,21 @@ export async function untilWhole(requests: OpenRequests, isStopped = (): boolean
     await delay(askAgainMs);
 }
 
-/** False: the region is known here, and `node` is not in it. */
+/** Returns false only if this node knows the region's membership and `node` is not part of it. */
 export function mayBeMember(
   node: NodeId,
   { node: own, partitions }: Pick<NodeStatus, 'node' | 'partitions'>,
   directory: readonly { node: NodeId }[],
 ): boolean {
   const members = partitions.flatMap(({ voters, learners }) => [...voters, ...learners]);
-  // Who is no member itself may know less than whoever asks.
+  // If this node is not a member itself, its view may be older than that of `node`.
   return !members.includes(own) || members.includes(node) || directory.some((entry) => entry.node === node);
 }
 
-/** Takes all other members off the list: their disks are gone, and what comes under their names is new. */
+/**
+ * Implements `--sole-survivor`: removes all other members. Their disks are lost, so a node that later uses one of their
+ * names is a new member.
+ */
 export async function goOnAlone(
   requests: OpenRequests,
   {
@@ -50,7 +54,7 @@ export async function goOnAlone(
   log.warn('continuing as the sole survivor and removing all other members: data that only they had is lost');
   while (!isStopped()) {
     const remove = members().flatMap((member) => (member.node === node ? [] : [member.node]));
-    // The list is known as soon as the replica has run for a turn.
+    // The member list is empty until the replica has run for one turn.
     if (remove.length === 0 && members().length > 0) {
       await writeAlone(storage, true);
       log.info('this node is now the only member: omit --sole-survivor from future starts');

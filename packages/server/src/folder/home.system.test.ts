@@ -13,7 +13,7 @@ afterEach(async () => {
   region = null;
 });
 
-/** One node that has taken a write, and was stopped. */
+/** Starts one node, writes a key and stops the node. */
 async function stoppedNode(options: Readonly<Record<string, unknown>> = {}): Promise<TestRegion> {
   const made = await TestRegion.start(['a'], { partitions: 2, ...options });
   region = made;
@@ -53,7 +53,7 @@ describe('a data folder', () => {
     region = made;
     await made.untilLed();
     expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
-    // In good order, so that all is applied on the disk: nothing more can be.
+    // Stop gracefully, so that all applied state is on disk before writes become impossible.
     await made.node('a').server?.stop();
     const { dataFolder, ports } = made.node('a');
     const [clientPort, peerPort, adminPort] = ports;
@@ -66,7 +66,7 @@ describe('a data folder', () => {
         get: (key) => (key === 'server/home' ? undefined : storage.get(key)),
         scan: (range) => storage.scan(range),
         view: () => storage.view(),
-        // Until there is space again.
+        // On a full disk, a write stays pending until space is available.
         submit: () => new Promise(() => {}),
         stats: () => storage.stats(),
         scrub: (options) => storage.scrub(options),

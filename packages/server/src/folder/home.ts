@@ -2,13 +2,16 @@ import type { ReplicaId } from '@skerry/base';
 import { storedFacts, type Storage } from '@skerry/replica';
 import type { ServerConfig } from '../config.ts';
 
-/** Whose folder it is. What was written under one of these means nothing, or something else, under another. */
+/**
+ * The settings that identify the owner of a data directory. Its records are meaningless, or mean something else, if any
+ * of them changes.
+ */
 type Home = Pick<ServerConfig, 'cluster' | 'region' | 'node' | 'partitions'>;
 
 const key = 'server/home';
 const fields = ['cluster', 'region', 'node', 'partitions'] as const satisfies readonly (keyof Home)[];
 
-/** The settings are not those that the data folder was made with. Nothing in it was changed. */
+/** The settings differ from those that the data directory was created with. The directory is unchanged. */
 export class FolderSettingsError extends Error {
   override readonly name = 'FolderSettingsError';
 }
@@ -16,9 +19,9 @@ export class FolderSettingsError extends Error {
 type Settings = Home & Pick<ServerConfig, 'dataFolder'> & Partial<Pick<ServerConfig, 'etcdPort' | 'consulPort'>>;
 
 /**
- * Makes the folder the home of this node, or throws {@link FolderSettingsError} where it is another one's. A folder that has
- * nothing written down, as an older build leaves it, learns it now: from its records, and where they say nothing, from the
- * settings. Older builds do not look at what is written down here.
+ * Records this node as the owner of the data directory, or throws {@link FolderSettingsError} if it belongs to another
+ * node. Earlier versions neither write nor read the owner record. For their directories, the owner is derived from the
+ * stored data, with the settings as a fallback.
  */
 export function claimFolder(
   config: Settings,
@@ -35,8 +38,8 @@ export function claimFolder(
   if (written !== undefined) return;
   const { cluster, region, node, partitions } = config;
   const value = new TextEncoder().encode(JSON.stringify({ cluster, region, node, partitions } satisfies Home));
-  // Nobody waits: on a full disk that would be for ever, and what is there can be read. All that is written later comes after it,
-  // and says so if storage has failed.
+  // Do not await the write: on a full disk it would block startup, although reads still work. Later writes are ordered
+  // after it, and report any storage failure.
   storage.submit([{ key, value }]).catch(() => {});
 }
 

@@ -13,13 +13,13 @@ afterEach(async () => {
   region = null;
 });
 
-/** A region of three that holds `k`, all nodes of which were killed; then the folders of some were lost. */
+/** Starts a region of three nodes, writes `k`, kills all nodes and deletes the data directories of those in `lost`. */
 async function regionThatLost(lost: readonly string[]): Promise<TestRegion> {
   const made = await TestRegion.start(names);
   region = made;
   await made.untilLed();
   expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
-  // Each node has it, and not a majority alone.
+  // Make sure that every node has the key, not only a majority.
   for (const name of names) expect(await made.get(name, 'k')).toBe('v');
   for (const name of names) await made.kill(name);
   for (const name of lost) removeTestDirectory(made.node(name).dataFolder);
@@ -34,7 +34,7 @@ async function untilNotReady(made: TestRegion, name: string, because: string): P
   }
 }
 
-/** It answers no read as if it knew, and takes no write that would be gone later. */
+/** Checks that the node rejects reads, which would be wrong, and writes, which would later be lost. */
 async function expectToServeNobody(made: TestRegion, name: string): Promise<void> {
   for (const mode of ['local', 'consistent']) expect((await made.readiness(name, mode)).status).toBe(503);
   expect(await made.set(name, 'new', 'x', 'consistent=false')).toMatchObject({
@@ -57,7 +57,7 @@ async function startIn(made: TestRegion, order: readonly string[], lost: readonl
   for (const [at, name] of order.entries()) {
     const before = order.slice(0, at);
     const areTwoEmpty = before.length === 2 && before.every((other) => lost.includes(other));
-    // They are a majority, and have had the time to find each other.
+    // The two empty nodes are a majority, so give them time to find each other.
     if (areTwoEmpty) for (const other of before) await untilNotReady(made, other, `${name} has not been reached yet`);
     await made.startNode(name, { bootstrap: names });
   }
@@ -71,7 +71,7 @@ const orders = names.flatMap((first) =>
 const losses = [['a'], ['b'], ['c'], ['a', 'b'], ['a', 'c'], ['b', 'c'], names];
 const cases = losses.flatMap((lost) => orders.map((order) => ({ lost, order })));
 
-/** All take minutes: `LOST_FOLDERS=all`. */
+/** Picks a sample, because all cases take minutes. Set `LOST_FOLDERS=all` to run them all. */
 function chosen(): typeof cases {
   if (process.env['LOST_FOLDERS'] === 'all') return cases;
   const random = new SeededRandom(20);
@@ -89,7 +89,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
       await startIn(made, order, lost);
       const living = names.filter((name) => !lost.includes(name));
       if (living.length === 0) {
-        // Nobody is left who could tell of the region: this is a new one.
+        // No node remembers the old region, so the nodes create a new one.
         for (const name of names) await made.untilReady(name);
         expect(await made.get('a', 'k')).toBeNull();
         return;
@@ -160,7 +160,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
     await until('it is the only member', () => made.said.some((line) => line.includes('now the only member')));
     expect(await members(made, 'b')).toEqual(['b']);
     await made.kill('b');
-    // A flag that stays in a command would take whoever joins later off the list again.
+    // A flag left in the start command would remove the members that joined later.
     await expect(made.startNode('b', { bootstrap: names }, 'soleSurvivor')).rejects.toThrow('Start without it');
     await made.startNode('b', { bootstrap: names });
     await made.untilReady('b');
@@ -179,7 +179,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
     region = made;
     for (const name of ['a', 'b']) await made.startNode(name, { bootstrap: names });
     for (const name of ['a', 'b']) await untilNotReady(made, name, 'c has not been reached yet. Start all voters');
-    // Who starts one node after the other would wait for ever.
+    // An operator who starts the nodes one at a time, waiting for each to be ready, would wait forever.
     expect((await made.readiness('a')).detail).toContain('podManagementPolicy: Parallel');
     for (const name of ['a', 'b']) {
       await made.kill(name);
@@ -187,7 +187,8 @@ describe('a region of three', { timeout: 60_000 }, () => {
     }
     await made.untilLed();
     expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
-    // The word was for that start alone, and is remembered; whoever comes late is new to all, and a voter at once.
+    // The flag is needed for only one start, because its result is stored. No peer has seen the late node before, so it
+    // becomes a voter immediately.
     await made.kill('a');
     await made.startNode('a', { bootstrap: names });
     await made.startNode('c', { bootstrap: names });

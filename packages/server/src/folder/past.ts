@@ -2,29 +2,32 @@ import type { ReplicaId } from '@skerry/base';
 import { storedFacts, type Storage, type StorageWrite } from '@skerry/replica';
 
 /**
- * What a data folder has been through, as far as it decides whether its node may take part:
+ * The state of a data directory, which decides whether its node may participate in the region:
  *
- * - `member`: it holds what a member of the region holds.
- * - `joins`: it was begun to join a region that exists, and does not hold all of it yet.
- * - `new`: it holds nothing, and whether the region does, only others know.
- * - `lost`: it holds nothing, and the node that `knownBy` names has met this one with another folder.
+ * - `member`: the directory has the data of a full member.
+ * - `joins`: the node began to join an existing region, and has not caught up yet.
+ * - `new`: the directory is empty, and only the peers know whether the region already has data.
+ * - `lost`: the directory is empty, and the peer `knownBy` has seen this node with a different directory.
  */
 export type Past = { readonly kind: 'member' | 'joins' | 'new' } | { readonly kind: 'lost'; readonly knownBy: string };
 
 const beganKey = 'server/began';
 const lostKey = 'server/lost';
-/** Older builds look at whether it is there alone: then the node makes no region, whatever its settings say. */
+/**
+ * Earlier versions check only whether this key exists. If it does, the node never creates a region, regardless of its
+ * settings.
+ */
 const joinedKey = 'server/joined';
-/** What an older build wrote, too, whether or not the node held all. */
+/** The marker of a completed join. Earlier versions wrote it whether or not the node had caught up. */
 const joined = Uint8Array.of(1);
 const joins = Uint8Array.of(2);
-/** The others were taken off the list, as `--sole-survivor` wants. */
+/** Set once `--sole-survivor` has removed the other members. */
 const aloneKey = 'server/alone';
 const yes = Uint8Array.of(1);
 
 type PastStorage = Pick<Storage, 'get' | 'scan' | 'submit'>;
 
-/** `join`: the node is told to join a region that exists. */
+/** Reads the state of the data directory. `join` is true if the node is configured to join an existing region. */
 export function readPast(storage: PastStorage, replica: ReplicaId, join: boolean): Past {
   const lost = storage.get(lostKey);
   if (lost !== undefined && !join) return { kind: 'lost', knownBy: new TextDecoder().decode(lost) };
@@ -35,12 +38,12 @@ export function readPast(storage: PastStorage, replica: ReplicaId, join: boolean
   return { kind: join ? 'joins' : 'new' };
 }
 
-/** True if the node was, at any time, told to join: then it is no founder of a region. */
+/** True if the node was ever configured to join a region, in which case it must not create one. */
 export function hasJoined(storage: PastStorage): boolean {
   return storage.get(joinedKey) !== undefined;
 }
 
-/** The node makes a region with others, or was a voter of it from the start. */
+/** Records that the node is one of the region's initial voters. */
 export function writeBegan(storage: PastStorage): Promise<void> {
   return write(storage, { [beganKey]: yes, [lostKey]: null, [joinedKey]: null });
 }
@@ -53,12 +56,14 @@ export function writeJoins(storage: PastStorage): Promise<void> {
   return write(storage, { [joinedKey]: joins, [lostKey]: null });
 }
 
-/** The node has all that the region had committed. */
+/** Records that the node has caught up with everything that the region had committed. */
 export function writeWhole(storage: PastStorage): Promise<void> {
   return write(storage, { [joinedKey]: joined });
 }
 
-/** Its last start with `--sole-survivor` was carried out, and there was none without since. */
+/**
+ * True if the last start with `--sole-survivor` completed, and the node has not been started without the flag since.
+ */
 export function wentOnAlone(storage: PastStorage): boolean {
   return storage.get(aloneKey) !== undefined;
 }

@@ -1,20 +1,20 @@
 import type { Logger } from 'pino';
 import { starting, type Absence } from './absence.ts';
 
-/** What clients ask: by WebSocket, by HTTP. */
+/** An API that serves clients, such as the WebSocket gateway or the HTTP API. */
 export interface Face {
-  /** From now on everybody is served. */
+  /** Starts accepting requests. */
   start(): void;
   /** Rejects new requests with this reason until {@link start}. Open requests finish, and watches end. */
   turnAway(absence: Absence): void;
 }
 
-/** Whether a node serves, and what those are told who ask it before it does. */
+/** Tracks whether the node is ready, and makes its client APIs accept requests or reject them with the reason. */
 export class Standing {
   readonly #faces: readonly Face[];
   readonly #log: Logger;
   #absence: Absence | null = starting;
-  /** Counts only once the node has begun to serve: a node that joins is not a member at first, either. */
+  /** Takes effect only once the node has begun to serve, because a joining node is not a member at first either. */
   #removal: Absence | null = null;
 
   constructor(faces: readonly Face[], log: Logger) {
@@ -22,7 +22,7 @@ export class Standing {
     this.#log = log;
   }
 
-  /** null: it serves. */
+  /** Why the node is not ready, or null if it is ready. */
   get absence(): Absence | null {
     return this.#absence ?? this.#removal;
   }
@@ -32,7 +32,7 @@ export class Standing {
     this.#open();
   }
 
-  /** Null: the node is a member. */
+  /** Sets the reason for a removed node, or null if the node is a member. */
   setRemoval(removal: Absence | null): void {
     if (removal?.detail === this.#removal?.detail) return;
     this.#removal = removal;
@@ -48,7 +48,9 @@ export class Standing {
     }
   }
 
-  /** Has no effect once the node serves. Says the same thing once, however often it is found. */
+  /**
+   * Reports why the node is not ready yet. Has no effect once the node serves, and logs a repeated reason only once.
+   */
   turnAway(absence: Absence): void {
     if (this.#absence === null || this.#absence.detail === absence.detail) return;
     this.#absence = absence;

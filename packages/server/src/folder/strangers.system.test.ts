@@ -11,7 +11,7 @@ afterEach(async () => {
   region = null;
 });
 
-/** It neither says that there is no such key, nor takes what nobody would promote. */
+/** Checks that the node neither reports a key as missing nor accepts a write that would never be promoted. */
 async function expectToBeNoFounder(made: TestRegion, name: string): Promise<void> {
   const deadline = performance.now() + 6_000;
   for (

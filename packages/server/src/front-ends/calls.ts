@@ -118,7 +118,7 @@ export class FrontEndCalls {
   }
 }
 
-/** True of the operations and responses of a request that stays open. */
+/** True for the operations and responses of a watch, which stays open. */
 function isWatch({ kind }: { readonly kind: string }): boolean {
   return kind === 'watch' || kind === 'changes';
 }

@@ -8,7 +8,8 @@ import { TokenClient } from '../testing/secure-region.ts';
 import { TestClient } from '../testing/test-client.ts';
 import { until } from '../testing/until.ts';
 
-// The differential test in test/compat/consul covers single calls. These tests cover waiting, limits and what Consul does not have.
+// The differential test in test/compat/consul covers single calls. These tests cover blocking, limits and features that
+// Consul lacks.
 
 let region: TestRegion;
 let server: RunningServer;

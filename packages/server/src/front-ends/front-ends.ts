@@ -24,10 +24,10 @@ export interface FrontEndSources extends Pick<FrontEndCallsOptions, 'clusterNowM
   readonly regions: () => readonly RegionStatus[];
 }
 
-/** The addresses of the front ends that are on. */
+/** The URLs of the enabled front ends. */
 export type FrontEndUrls = { readonly [Name in ProtocolName as `${Name}Url`]?: string };
 
-/** Begins the word in the peer handshake that carries a node's etcd URL, which etcd's member list reports. */
+/** The prefix of the peer handshake entry that carries a node's etcd URL, for etcd's member list. */
 const etcdWord = 'etcd=';
 /** How long the last responses may take to reach their clients when the node stops. */
 const flushMsMax = 250;
@@ -54,12 +54,13 @@ export class FrontEnds implements Face {
     return this.#calls.watchCount;
   }
 
-  /** What this node adds to its features in the peer handshake. */
+  /** The entries that this node adds to its features in the peer handshake. */
   get words(): readonly string[] {
     const { etcdUrl } = this.#urls;
     return etcdUrl === undefined ? [] : [etcdWord + Buffer.from(etcdUrl).toString('base64url')];
   }
 
+  /** Records the etcd URL from a peer's handshake. */
   met(node: NodeId, features: ReadonlySet<string>): void {
     const word = [...features].find((feature) => feature.startsWith(etcdWord));
     if (word === undefined) this.#etcdUrls.delete(node);

@@ -11,10 +11,10 @@ interface Preparation {
   readonly signal: AbortSignal;
 }
 
-/** What the front ends need of their region. Each operation has no effect if the region is prepared already. */
+/** The operations that prepare a region for the front ends. Each is idempotent. */
 const operations: readonly ClientRequest['operation'][] = [{ kind: 'setHistory', enabled: true }];
 
-/** A node that has just started has not met its peers yet, so its first failures are not logged. */
+/** A node that has just started is not connected to its peers yet, so failures in this period are not logged. */
 const quietMs = 10_000;
 
 /** Sends each operation until it succeeds, which in a rolling upgrade takes until the last node is upgraded. Rejects when aborted. */

@@ -12,7 +12,10 @@ export interface FrontEndAddress {
 
 interface Protocol {
   readonly name: ProtocolName;
-  /** Loads the front end's package, so that a node without it starts no slower. Rejects if the port cannot be opened. */
+  /**
+   * Imports the front end's package lazily, so that it does not slow the startup of other nodes. Rejects if the port
+   * cannot be opened.
+   */
   readonly start: (host: FrontEndHost, address: FrontEndAddress) => Promise<RunningFrontEnd>;
 }
 

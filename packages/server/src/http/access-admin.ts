@@ -7,7 +7,7 @@ import type { Asking } from './asking.ts';
 import { HttpError } from './problem.ts';
 import { writeSystemRecord } from './system-records.ts';
 
-/** The steps that all routes share which administer access rules. */
+/** The steps shared by all routes that administer access rules. */
 export class AccessAdmin {
   readonly access: NodeAccess;
   readonly #asking: Asking;
@@ -17,7 +17,7 @@ export class AccessAdmin {
     this.access = access;
   }
 
-  /** Throws unless the caller may operate. The rest of the request is the node's own. */
+  /** Throws unless the caller has the `operate` right. The rest of the request runs with the node's own privileges. */
   enter({ raw }: FastifyRequest): void {
     if (!this.access.isOn)
       throw new HttpError(
@@ -33,7 +33,10 @@ export class AccessAdmin {
     if (unknown !== undefined) throw new HttpError('BAD_REQUEST', `role ${unknown} does not exist: create it first`);
   }
 
-  /** From now on, every node requires tokens, even one that was started without a bootstrap token. */
+  /**
+   * Stores a record and turns access control on. Every node then requires tokens, even one started without a bootstrap
+   * token.
+   */
   async store(reply: FastifyReply, key: string, record: object): Promise<void> {
     await writeSystemRecord(this.#asking, reply, { key, record });
     await writeSystemRecord(this.#asking, reply, { key: onKey, record: {} });
@@ -48,7 +51,7 @@ export class AccessAdmin {
     this.access.audit.tell(senderOf(raw), what, details);
   }
 
-  /** Logs the warnings, and returns the part of the response that has them. */
+  /** Logs the warnings, and returns them as a response field. */
   warn(warnings: readonly string[]): { readonly warnings?: readonly string[] } {
     this.access.warn(warnings);
     return warnings.length === 0 ? {} : { warnings };

@@ -37,7 +37,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
     admin.enter(request);
     return { roles: access.roles(), tokens: access.tokens(), issuers: access.issuers(), bindings: access.bindings() };
   });
-  // Any caller may ask what its own token allows.
+  // Any caller may query the rights of its own token.
   app.get('/v1/access/self', async ({ raw }) => {
     const caller = callerOf(raw);
     return {
@@ -126,7 +126,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
   });
 }
 
-/** By its ID, or by a name that no other token has. */
+/** Finds a token by its ID, or by its name if that is unique. */
 function findToken(tokens: ReadonlyMap<string, TokenRecord>, given: string): readonly [string, TokenRecord] {
   const matches = [...tokens].filter(([id, { name }]) => (tokens.has(given) ? id : name) === given);
   const [found] = matches;

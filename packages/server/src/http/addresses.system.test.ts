@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => harness.face.terminate());
 
-/** What is sent as it stands, which no URL library would let through. */
+/** Sends the request verbatim, because a URL library would normalize or reject it. */
 async function raw(lines: string): Promise<string> {
   const url = new URL(await harness.face.app.listen({ host: '127.0.0.1', port: 0 }));
   const socket = connect(Number(url.port), url.hostname, () => socket.write(`${lines}\r\nConnection: close\r\n\r\n`));
@@ -41,7 +41,7 @@ describe('the key of an address', () => {
     'passes URL libraries by encodeURIComponent: %j',
     (key) => {
       const { pathname } = new URL(`http://x/v1/kv/${encodeURIComponent(key)}`);
-      // These two alone are read as dots whatever is done; docs/http.md says so.
+      // Only these two keys are treated as dot segments however they are encoded, as docs/http.md notes.
       const isLost = key === '.' || key === '..';
       expect(pathname === `/v1/kv/${encodeURIComponent(key)}`).toBe(!isLost);
     },

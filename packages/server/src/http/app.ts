@@ -13,15 +13,15 @@ import { Methods } from './methods.ts';
 import { HttpError, regionHeader } from './problem.ts';
 
 export interface AppOptions {
-  /** Named in every answer; null or absent: in none. */
+  /** The region to report in every response. If null or absent, no region is reported. */
   readonly region?: string | null;
   /** See {@link Pipelines}. */
   readonly unreadMsMax?: number;
-  /** Pages of which others may ask; default: of none. */
+  /** The foreign origins whose pages may send requests. By default, there are none. */
   readonly origins?: Origins;
-  /** Who comes with a token; null: with none. Default: everybody may do all. */
+  /** Maps a token (null if the client sent none) to a caller. By default, every client has full access. */
   readonly callerOf?: ((token: string | null) => Caller) | undefined;
-  /** Default: plain connections. */
+  /** By default, connections are unencrypted. */
   readonly tls?: ServerTls | null;
 }
 
@@ -32,7 +32,10 @@ interface Problems {
   readonly methods: Methods;
 }
 
-/** Fastify with bodies as bytes and every error as a problem; the admin port uses it too. */
+/**
+ * Creates a Fastify app that passes bodies as bytes and reports every error as `application/problem+json`. The admin
+ * port uses it too.
+ */
 export function makeApp(
   log: Logger,
   onError: (error: HttpError) => void,
@@ -66,16 +69,16 @@ export function makeApp(
   app.addHook('onRequest', async ({ raw }, reply) => pipelines.enter(raw.socket, reply.raw));
   app.addHook('onRequest', async (request, reply) => {
     if (region !== null) reply.header(regionHeader, region);
-    // Whoever asks wants to know how it is now. A cache between would tell how it was.
+    // Callers need the current state, so intermediate caches must not store responses.
     reply.header('cache-control', 'no-store').header('x-content-type-options', 'nosniff');
     letRead(reply, origins.senderOf(request.raw));
-    // Before the body, which may be whatever it likes where nobody reads it.
+    // Respond before the body is parsed, because the body of an unrouted request does not matter.
     if (request.is404) return answerNowhere(request, reply, problems.methods);
     const caller = callerOf?.(tokenOf(request.headers));
     const verification = request.routeOptions.config.isPublic === true ? null : caller?.authenticate?.();
     if (verification != null) {
       await verification;
-      // Later hooks and routes release their resources on `close`, which has passed.
+      // Later hooks and routes release their resources on `close`, which has already fired.
       if (reply.raw.destroyed) throw new HttpError('CONNECTION_LOST', 'the client has disconnected');
     }
     if (caller !== undefined) letIn(request, caller);
@@ -88,14 +91,19 @@ export function makeApp(
   return app;
 }
 
-/** Throws {@link HttpError} for a caller without a valid token, except where none is needed. */
+/**
+ * Attaches the caller to the request. Throws {@link HttpError} if it has no valid token, unless the route is public.
+ */
 function letIn({ raw, routeOptions }: FastifyRequest, caller: Caller): void {
   const problem = routeOptions.config.isPublic === true ? null : caller.problem();
   setCaller(raw, caller);
   if (problem !== null) throw new HttpError('UNAUTHENTICATED', problem);
 }
 
-/** Nothing takes this method at this address. Throws {@link HttpError} unless the caller asks which methods do. */
+/**
+ * Handles a request that matches no route. Responds to `OPTIONS` on a known path, and throws {@link HttpError}
+ * otherwise.
+ */
 function answerNowhere({ method, url }: FastifyRequest, reply: FastifyReply, methods: Methods): FastifyReply {
   const path = pathOf(url);
   const taken = methods.at(path);
@@ -104,11 +112,14 @@ function answerNowhere({ method, url }: FastifyRequest, reply: FastifyReply, met
   return answerPreflight(reply, taken);
 }
 
-/** What is passed over in silence here would store another value than was meant: a part as the whole, or packed bytes. */
+/**
+ * Rejects partial and compressed bodies. Ignoring their headers would store a fragment or the compressed bytes as the
+ * value.
+ */
 function requireWhole({ method, headers }: FastifyRequest): void {
   if (method !== 'PUT' && method !== 'POST' && method !== 'PATCH') return;
   const encoding = headers['content-encoding'] ?? '';
-  // Some programs say the charset there, which packs nothing.
+  // Some applications put the charset in this header, which does not mean compression.
   if (!/^(identity|utf-?8)?$/i.test(encoding.trim()))
     throw new HttpError(
       'UNSUPPORTED_MEDIA_TYPE',
@@ -118,7 +129,7 @@ function requireWhole({ method, headers }: FastifyRequest): void {
     throw new HttpError('BAD_REQUEST', 'Content-Range is not supported; send the whole value');
 }
 
-/** Why Node's HTTP parser gave up on a request. */
+/** Explains why Node's HTTP parser rejected a request. */
 function unreadableDetail({ code }: NodeJS.ErrnoException): string {
   switch (code) {
     case 'HPE_HEADER_OVERFLOW':
@@ -132,7 +143,7 @@ function unreadableDetail({ code }: NodeJS.ErrnoException): string {
   }
 }
 
-/** Ends a connection whose request could not be parsed, so Fastify has no reply for it. */
+/** Responds and closes a connection whose request could not be parsed, so that Fastify has no reply object for it. */
 function refuseSocket(socket: Socket, refusal: HttpError, region: string | null): void {
   const body = JSON.stringify(refusal.of(region));
   socket.end(
@@ -148,7 +159,7 @@ function sendProblem(
   { log, onError, region, methods }: Problems,
 ): FastifyReply {
   const known = error instanceof HttpError ? error : problemOfFastify(error, reply);
-  // Not every error comes after the hooks.
+  // Some errors occur before the hook that sets this header.
   if (region !== null) reply.header(regionHeader, region);
   if (known === null) {
     log.error({ err: error }, 'unexpected error while handling an HTTP request');
@@ -163,7 +174,7 @@ function sendProblem(
 }
 
 function sendJson(reply: FastifyReply, status: number, problem: object): FastifyReply {
-  // As bytes, since Fastify adds a charset to text, which this media type does not have.
+  // Send bytes, because Fastify would add a charset to text, and this media type has no such parameter.
   return reply
     .code(status)
     .type('application/problem+json')

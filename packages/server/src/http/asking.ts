@@ -32,15 +32,15 @@ import { SessionPool } from '../session-pool.ts';
 import { HttpError } from './problem.ts';
 
 export interface AskingOptions {
-  /** Of this node: it gives every answer. */
+  /** This node's region, which is reported in every response. */
   readonly region: string;
   readonly requests: OpenRequests;
-  /** The region's cluster time, in whole milliseconds. */
+  /** The region's cluster time, in integer milliseconds. */
   readonly clusterNowMs: () => number;
   readonly partitionCount: number;
   readonly limits: Pick<ClientLimits, 'idempotencyKeepMs'>;
   readonly countRequest: (operation: string) => void;
-  /** What this node has applied. */
+  /** Returns this node's applied positions. */
   readonly seen: () => Seen;
 }
 
@@ -57,19 +57,25 @@ type KeyTarget = { readonly key: string } & (
 );
 type ListRead = Extract<ReadOperation, { kind: 'list' | 'conflicts' | 'history' | 'range' }>;
 
-/** How long the node waits for what a session has seen, unless a key read has a timeout. The client library uses the same default. */
+/**
+ * How long the node waits to catch up with a session, unless a key read has its own timeout. The client library uses
+ * the same default.
+ */
 const catchUpMs = 1_000;
 
 const stopping = { kind: 'error', code: 'STOPPING', detail: 'the node is shutting down' } as const;
 
-/** Puts HTTP requests to the replica. A caller that goes away is not answered: its promise stays open and is forgotten. */
+/**
+ * Submits the operations of HTTP requests to the replica, and handles write IDs and session tokens for them. If the
+ * client disconnects, the operation is canceled and its promise never settles.
+ */
 export class Asking {
   readonly #options: AskingOptions;
   readonly #sessions: SessionPool;
-  /** Requests that wait for an answer, each with what gives it one. */
+  /** One callback for each pending operation, which fails it with `STOPPING`. */
   readonly #open = new Set<() => void>();
   #isStopped = false;
-  /** What callers hear is put together from all that was done for them. */
+  /** The session token of each HTTP request. It accumulates over all operations of that request. */
   readonly #tokens = new WeakMap<FastifyReply, CausalToken>();
   readonly #regions = new WeakMap<FastifyReply, RegionCount>();
   readonly #skipsSchemas = new WeakSet<FastifyReply>();
@@ -92,7 +98,10 @@ export class Asking {
     return this.#options.requests;
   }
 
-  /** Whoever waits still is told that the node goes; of a write, also where its outcome can be asked for. */
+  /**
+   * Fails all pending operations with `STOPPING`. A write's error includes the ticket with which to resolve its
+   * outcome.
+   */
   stop(): void {
     this.#isStopped = true;
     for (const end of this.#open) end();
@@ -131,7 +140,9 @@ export class Asking {
     return this.#ask(reply, { operation, timeoutMs });
   }
 
-  /** Reads a key of any type. With a timeout of its own, the read may spend all of it waiting for what the session has seen. */
+  /**
+   * Reads a key of any type. If the request sets a timeout, the read may spend all of it catching up with the session.
+   */
   async readKey(reply: FastifyReply, target: KeyTarget, parameters: Parameters): Promise<KeyAnswer> {
     const { key } = target;
     const { consistent = true, r } = parameters;
@@ -192,7 +203,10 @@ export class Asking {
     throw new HttpError(violation.code, detail, { definite: false });
   }
 
-  /** What the caller's session has seen of a key's partition (null: of all). HTTP has no state, so the node remembers failed waits. */
+  /**
+   * Returns the positions that the caller's session has seen in a key's partition, or in all partitions if `key` is
+   * null. HTTP clients are stateless, so `once` makes the node remember failed waits.
+   */
   afterOf(reply: FastifyReply, key: string | null): { readonly after?: After } {
     const partitions = this.#token(reply).after(key === null ? null : partitionOf(key, this.#options.partitionCount));
     return partitions.length === 0 ? {} : { after: { partitions, waitMs: catchUpMs, once: true } };
@@ -226,7 +240,10 @@ export class Asking {
     return token;
   }
 
-  /** What the caller sees rests on what the node has applied by now, and perhaps on its own pending write. */
+  /**
+   * Updates the session token header. The response depends on the node's applied positions, and possibly on the
+   * caller's own pending write.
+   */
   #tell(reply: FastifyReply, { keys, answer }: { keys: readonly string[]; answer: Answer }): void {
     const token = this.#token(reply);
     const roots = this.#options.partitionCount;

@@ -19,14 +19,17 @@ export function problemOf({ code, detail, ticket }: Of<'error'>): HttpError {
   return new HttpError(code, detail, ticket === undefined ? {} : { ticket });
 }
 
-/** The answer if it is of this kind; an error becomes its problem, a timeout 504. */
+/** Narrows a response to `kind`. Throws an error response as an {@link HttpError}. */
 export function expectAnswer<Kind extends Exclude<Answer['kind'], 'error'>>(answer: Answer, kind: Kind): Of<Kind> {
   if (answer.kind === 'error') throw problemOf(answer);
   if (answer.kind !== kind) throw new Error(`expected a response of kind ${kind}, received ${answer.kind}`);
   return answer as Of<Kind>;
 }
 
-/** Throws if the answer says that time ran out. What is `notApplied` never will be applied, and of a read nothing can be. */
+/**
+ * Throws `TIMEOUT` if the response timed out. The error is definite for a read, and for a `notApplied` write, which
+ * will never be applied.
+ */
 export function requireInTime(answer: {
   readonly timeout: boolean;
   readonly outcome?: string;
@@ -62,7 +65,7 @@ export function keyBody(answer: KeyAnswer, region: string): HttpKeyResponse {
   };
 }
 
-/** A conditional write went through a transaction; its caller sees the write of one key. */
+/** Converts the result of a conditional write, which runs as a transaction, to the result of a single-key write. */
 export function keyAnswerOfTxn(answer: Of<'txn'>): KeyAnswer {
   return {
     kind: 'key',
@@ -101,7 +104,8 @@ export function listJson(answer: Of<'list'>, region: string): Buffer {
 /** The server-sent event whose data is an {@link HttpWatchEvent}. */
 export function watchEvent({ events, cursor, reset, behind }: WatchAnswer): Buffer {
   const rest: Omit<HttpWatchEvent, 'events'> = { cursor, ...(reset && { reset }), ...(behind && { behind }) };
-  // Within a state there is no cursor. An empty ID would erase the event source's last one, so that it would resume without the rest.
+  // Pages of the initial state have no cursor. An empty ID would erase the event source's last ID, so it would resume
+  // without the remaining pages.
   const id = cursor === '' ? '' : `id: ${cursor}\n`;
   return around(events, `${id}data: {"events":`, `,${JSON.stringify(rest).slice(1)}\n\n`);
 }
@@ -142,7 +146,7 @@ export function entryBody({ key, value, view, version }: ListEntry): HttpEntry {
   return { key, ...textOf(value), ...(view === undefined ? {} : { view: viewBody(view) }), version };
 }
 
-/** Documents are base64, whatever is in them. */
+/** Converts a view to JSON. A document's bytes are always base64, even if they are valid UTF-8. */
 function viewBody(view: ValueView): HttpView {
   const { type, ...fields } = view;
   const isText = type !== 'document';
@@ -161,7 +165,7 @@ export function textOf(value: Uint8Array | null): { readonly value: string | nul
   return { value: texts[0] ?? '', ...encoding };
 }
 
-/** Text as it is; all as base64 if one of them is not UTF-8. */
+/** Decodes the values as UTF-8 text. If any value is not valid UTF-8, all are encoded as base64. */
 export function textsOf(values: readonly Uint8Array[]): {
   readonly texts: readonly string[];
   readonly encoding?: 'base64';

@@ -7,7 +7,7 @@ import { CausalToken, sessionHeader } from './causal-token.ts';
 
 type SeenPartition = Seen['partitions'][number];
 
-/** Positions of origins 10 and 11, and the settled writes of replica 1. */
+/** The positions of origins 10 and 11, and the promoted writes of replica 1. */
 function seen(partition: number, [ten, eleven]: readonly [number, number], settled: number): SeenPartition {
   return {
     partition: partitionId(partition),

@@ -3,15 +3,19 @@ import { parseReceipt, type After } from '@skerry/protocol';
 import { dropCoveredMarks, isOfKey, positionsOfKey, type Causality, type KeyAnswer, type Seen } from '@skerry/replica';
 import { HttpError } from './problem.ts';
 
-/** Header of requests and answers: a caller that hands back what it got last reads what it has seen or written, anywhere. */
+/**
+ * The request and response header for the session token. A caller that sends back its latest token gets
+ * read-your-writes and monotonic reads on any node.
+ */
 export const sessionHeader = 'skerry-session';
 
-/** Quorum-less writes of one caller and partition that are waited for; above this the oldest is not. */
+/** The most quorum-less writes that a token tracks per partition. Beyond this, the oldest is dropped. */
 const dotsMax = 100;
 
 /**
- * Of the header's value. Proxies take 4 KiB for all headers of an answer together (nginx), programs 16 KiB (Node): with a longer
- * one, a write that was accepted would look as if it had failed. What a caller saw the longest time ago is left out.
+ * The size budgets of the header value, for positions and for dots. Proxies limit all response headers together to 4
+ * KiB (nginx), and applications to 16 KiB (Node), so a longer token would make an accepted write appear to fail. The
+ * least recently used partitions are dropped first.
  */
 const readBytesMax = 1_800;
 const writtenBytesMax = 1_000;
@@ -19,25 +23,29 @@ const writtenBytesMax = 1_000;
 const part = /^(0|[1-9][0-9]{0,4}):([^:]*):([^:]*)$/;
 const item = /^([0-9a-f]{1,12})-(0|[1-9][0-9]{0,15})$/;
 
+/** A key, and the region's number of initial partitions (`roots`). */
 interface OneKey {
   readonly key: string;
   readonly roots: number;
 }
 
-/** What has been seen of one partition: entries by origin, and quorum-less writes that no position covers yet. */
+/**
+ * The session's state for one partition: log positions by origin, and the dots of quorum-less writes that no position
+ * covers yet.
+ */
 interface SeenPart {
   readonly positions: Map<ReplicaId, number>;
   dots: Causality['dots'];
 }
 
 /**
- * What an HTTP caller has seen, by partition (I13). As text, partitions are joined by `/`:
- * `PARTITION:ORIGIN-SEQUENCE+…:REPLICA-SEQUENCE+…`, replicas in hexadecimal.
+ * The session token of an HTTP caller: the writes that it has seen, by partition (I13). The text form joins partitions
+ * with `/`. Each is `PARTITION:ORIGIN-SEQUENCE+…:REPLICA-SEQUENCE+…`, with origins and replicas in hexadecimal.
  */
 export class CausalToken {
   readonly #parts = new Map<number, SeenPart>();
 
-  /** Throws {@link HttpError} for what {@link toString} does not make, or a partition that is not there. */
+  /** Throws {@link HttpError} if the text is malformed or names a partition that does not exist. */
   static parse(text: string, partitionCount: number): CausalToken {
     const token = new CausalToken();
     for (const piece of text === '' ? [] : text.split('/')) {
@@ -49,7 +57,7 @@ export class CausalToken {
     return token;
   }
 
-  /** What has been seen of one partition, or of all if it is null. */
+  /** Returns the positions and dots of one partition, or of all partitions if `only` is null. */
   after(only: number | null): After['partitions'] {
     return [...this.#parts].flatMap(([partition, { positions, dots }]) =>
       only === null || only === partition
@@ -59,8 +67,8 @@ export class CausalToken {
   }
 
   /**
-   * The caller gets an answer that rests on this. `only`: it is about one key, in a region that began with so many partitions. What came of the
-   * partition by splits and has other keys would only take room.
+   * Merges the applied positions on which a response depends. If `only` is set, the response concerns one key, and the
+   * positions of split partitions that do not hold the key are omitted to save space.
    */
   fold({ partition, positions, promoted }: Seen['partitions'][number], only: OneKey | null = null): void {
     const known = this.#part(partition);
@@ -68,7 +76,7 @@ export class CausalToken {
       known.positions.set(origin, Math.max(sequence, known.positions.get(origin) ?? 0));
     }
     dropCoveredMarks(known.positions, positions);
-    // Those are settled in entries that these positions cover.
+    // Drop the dots that have been promoted, because the positions cover their log entries.
     known.dots = known.dots.filter(
       (dot) =>
         dot.replica !== promoted.replica ||
@@ -77,7 +85,7 @@ export class CausalToken {
     );
   }
 
-  /** The caller gets this answer; if it was a quorum-less write, it is in no log yet. */
+  /** Records the dot of a quorum-less write, which is not in any log yet. Other responses have no effect. */
   wrote({ receipt }: KeyAnswer): void {
     const name = receipt === undefined ? null : parseReceipt(receipt);
     if (name === null) return;
@@ -90,7 +98,7 @@ export class CausalToken {
       partition,
       positions: Array.from(positions, ([replica, sequence]) => itemText(replica, sequence)).join('+'),
       dots: dots.map(({ replica, sequence }) => itemText(replica, sequence)),
-      /** So many of the last dots are told. */
+      /** How many of the newest dots fit in the token. */
       told: 0,
     })).reverse();
     let left = readBytesMax;
@@ -100,7 +108,7 @@ export class CausalToken {
     };
     const kept = pieces.filter(({ partition, positions }) => fits(`${partition}:${positions}:`));
     left = Math.max(0, left) + writtenBytesMax;
-    // The last write of each partition, then the last but one, and so on.
+    // Add the newest dot of each partition, then the second newest, and so on.
     const roundsMax = Math.max(0, ...kept.map(({ dots }) => dots.length));
     for (let round = 0; round < roundsMax; round++)
       for (const piece of kept) {
@@ -117,7 +125,7 @@ export class CausalToken {
 
   #part(partition: number): SeenPart {
     const known = this.#parts.get(partition) ?? { positions: new Map<ReplicaId, number>(), dots: [] };
-    // The one that was used last comes last.
+    // Reinsert the partition to keep the map in least-recently-used order.
     this.#parts.delete(partition);
     this.#parts.set(partition, known);
     return known;

@@ -2,12 +2,15 @@ import type { FastifyReply } from 'fastify';
 import { foreignPage, type Sender } from '../origins.ts';
 import { HttpError } from './problem.ts';
 
-/** What pages may read of an answer beside its body. */
+/** The response headers that cross-origin pages may read. */
 const readable =
   'Allow, ETag, Location, Skerry-Behind, Skerry-Idempotency, Skerry-Region, Skerry-Session, Skerry-Staleness-Ms';
 const preflightSecondsMax = '600';
 
-/** Lets a listed page read the answer. Throws {@link HttpError} for a foreign one, which could also write without reading. */
+/**
+ * Adds the CORS headers for an allowed origin. Throws {@link HttpError} for any other foreign origin, because its page
+ * could write even without reading the response.
+ */
 export function letRead(reply: FastifyReply, sender: Sender): void {
   const { origin } = reply.request.headers;
   reply.header('vary', 'Origin');
@@ -16,7 +19,7 @@ export function letRead(reply: FastifyReply, sender: Sender): void {
   reply.header('access-control-allow-origin', origin).header('access-control-expose-headers', readable);
 }
 
-/** Browsers ask by `OPTIONS` whether a page may send what it is about to. */
+/** Responds to a CORS preflight (`OPTIONS`) request. */
 export function answerPreflight(reply: FastifyReply, methods: readonly string[]): FastifyReply {
   const allow = methods.join(', ');
   reply.header('allow', allow);

@@ -21,13 +21,16 @@ const patchFormats: ReadonlyMap<string, PatchFormat> = new Map([
   ['application/json-patch+json', 'jsonPatch'],
 ]);
 
-/** A patch compacts a document of so many chunks. The number is random, so that nodes rarely compact concurrently. */
+/**
+ * A patch compacts a document once its chunk count reaches a threshold in this range. The threshold is random, so that
+ * nodes rarely compact concurrently.
+ */
 const compactChunks = { min: 32, max: 96 };
 const compactTimeoutMs = 5_000;
 /** How long a quorum-less patch waits for a quorum to record its conflict. */
 const recordTimeoutMs = 250;
 
-/** Only carries an idempotency key, and is never applied. */
+/** An empty change that only carries an idempotency key, and is never applied. */
 const noChange = { type: 'document', action: 'change', bytes: new Uint8Array(0), operations: 0 } as const;
 
 type DocumentView = Extract<ValueView, { type: 'document' }>;
@@ -39,7 +42,7 @@ interface Patching {
   readonly view: DocumentView | null;
   readonly parameters: Parameters;
   readonly idempotency: Idempotency | undefined;
-  /** What the read left of the timeout. The time in a worker has its own limit. */
+  /** The timeout that remains after the read. Time in a worker has its own limit. */
   readonly timeoutMs: number | null;
 }
 
@@ -47,7 +50,7 @@ interface Patching {
 export class DocumentRoutes {
   readonly #asking: Asking;
   readonly #workers: DocumentWorkers;
-  /** Keys that an open request compacts. Concurrent compactions would each store a whole copy of the document. */
+  /** Keys that an open request is compacting. Concurrent compactions would each store a full copy of the document. */
   readonly #compacting = new Set<string>();
 
   constructor(app: FastifyInstance, asking: Asking, limits: ClientLimits) {
@@ -137,7 +140,7 @@ export class DocumentRoutes {
     if (earlier !== null) return { ...earlier, version: earlier.version ?? version };
     const answer = { kind: 'key', valid: true, timeout: false, value: null, version, outcome: 'applied' } as const;
     if ((parameters.regions ?? 1) === 1) return answer;
-    // The write that made the patch needless may not have reached the other regions yet.
+    // The write that made the patch a no-op may not have reached the other regions yet.
     const { replicatedTo, timeout } = expectAnswer(
       await this.#asking.read(reply, { kind: 'replicated' }, timeoutMs),
       'replicated',
@@ -145,7 +148,10 @@ export class DocumentRoutes {
     return { ...answer, replicatedTo, timeout };
   }
 
-  /** Records a conflict, so that a retry gets it even if the patch fits by then. Returns the result of an earlier attempt, or null. */
+  /**
+   * Records a conflict, so that a retry returns it even if the patch would apply by then. Returns the result of an
+   * earlier attempt, or null.
+   */
   async #failed(patching: Patching, { problem: { code, detail } }: HttpError): Promise<KeyAnswer | null> {
     const { idempotency, parameters, timeoutMs } = patching;
     if (idempotency === undefined || code !== 'PATCH_CONFLICT') return this.#earlierAttempt(inMode(patching, 'lookup'));
@@ -175,7 +181,10 @@ export class DocumentRoutes {
     return true;
   }
 
-  /** The patch does not depend on the outcome, and a later one tries again. */
+  /**
+   * Compacts the document on a best-effort basis. The patch does not depend on the outcome, and a later patch tries
+   * again.
+   */
   async #compact(patching: Patching): Promise<void> {
     const { reply, view, timeoutMs } = patching;
     if (view === null) return;
@@ -227,8 +236,9 @@ function readPatch(reply: FastifyReply): { readonly format: PatchFormat; readonl
 }
 
 /**
- * Two different changes under one actor and number would make the document unreadable, so each patch has its own actor. Attempts of one
- * request on the same chunks share it: they make the same change, which Automerge applies once.
+ * Two different changes with the same actor and sequence number would make the document unreadable, so each patch has
+ * its own actor. Retries of one request on the same chunks share it: they make the same change, which Automerge applies
+ * once.
  */
 function actorFor(chunks: readonly Uint8Array[], idempotency: Idempotency | undefined): string {
   if (idempotency === undefined) return randomBytes(8).toString('hex');

@@ -18,12 +18,12 @@ const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: utf8
 
 let asked: { handle: number; request: ClientRequest }[];
 let cancelled: number[];
-/** Watches that were told to go on. */
+/** The handles of the watches whose next page was requested. */
 let ready: number[];
 let onReady: (handle: number) => void;
 let codes: string[];
 let clusterMs: number;
-/** What the replica answers; null: nothing. */
+/** Produces the replica's response, or null for none. */
 let reply: (request: ClientRequest) => Answer | null;
 let requests: OpenRequests;
 let face: HttpApi;
@@ -221,7 +221,7 @@ describe('writing a key', () => {
     reply = () => ({ ...found, outcome: 'applied' });
     const put = { method: 'PUT', url: '/v1/kv/k', payload: 'v' } as const;
     await inject(put);
-    // The clock of the region went on less than an hour, by which the session is no longer taken.
+    // The region's clock advances by less than an hour, and the replica now rejects the session.
     clusterMs += 600_000;
     reply = (request) =>
       birthMs(request) < clusterMs
@@ -420,7 +420,7 @@ describe('over a socket', () => {
     const reader = response.body?.getReader();
     const first = new TextDecoder().decode((await reader?.read())?.value);
     await reader?.cancel();
-    // An `id` line, be it empty, takes the place of the last id.
+    // An `id` line replaces the last event ID even if it is empty.
     expect(first).toMatch(/^data: .*"reset":"more"/);
   });
 
@@ -441,7 +441,7 @@ describe('over a socket', () => {
       let before = -1;
       while (ready.length > before) {
         before = ready.length;
-        // That no page is asked for any more is told by nothing but time.
+        // No event shows that the server has stopped requesting pages, so the test has to wait.
         await new Promise((resolve) => setTimeout(resolve, 200));
       }
       expect(before).toBeLessThan(pages - 1);
@@ -482,7 +482,7 @@ test('the OpenAPI document names every address that there is', async () => {
     paths: Record<string, Record<string, unknown>>;
   }>();
   expect(document.info).toMatchObject({ version: '1.2.3' });
-  // The routes for schemas exist only on a whole node, where schemas.system.test.ts calls each of them.
+  // The schema routes exist only on a complete node. schemas.system.test.ts covers them.
   const paths = Object.entries(document.paths).filter(([path]) => !/^\/v1\/(schemas|violations|validate)\b/.test(path));
   for (const [path, methods] of paths) {
     for (const method of Object.keys(methods).filter((name) => name !== 'parameters')) {

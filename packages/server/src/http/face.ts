@@ -33,22 +33,22 @@ import { SchemaRoutes } from './schema-routes.ts';
 
 export interface HttpApiOptions extends AskingOptions {
   readonly version: string;
-  /** Default: plain connections. */
+  /** By default, connections are unencrypted. */
   readonly tls?: ServerTls | null;
   readonly limits: ClientLimits;
   readonly valueBytesMax: number;
   /** A function, because these limits can be reloaded. */
   readonly rollbackLimits: () => RollbackLimits;
-  /** Default: only pages of this machine are let in. */
+  /** The allowed browser origins. By default, only pages served from this machine may send requests. */
   readonly origins?: Origins;
-  /** Default: everybody may do all. */
+  /** By default, every client has full access. */
   readonly access?: NodeAccess;
   readonly log: Logger;
   readonly countError: (code: HttpError['problem']['code']) => void;
 }
 
 const stopping = ['STOPPING', 'the node is starting or shutting down'] as const;
-/** For the answers that are given when the time of a stop is over to reach their callers. */
+/** How long the `STOPPING` responses at the end of the drain period may take to reach their clients. */
 const lastWordsMs = 250;
 
 /** The HTTP API (docs/http.md), on the port where clients also connect by WebSocket. */
@@ -59,9 +59,9 @@ export class HttpApi {
   readonly #asking: Asking;
   readonly #watches: WatchStreams;
   readonly #documents: DocumentRoutes;
-  /** Responses under way, watches aside. */
+  /** The number of requests in progress, excluding watches. */
   #open = 0;
-  /** Until the node takes part, and from when it stops. */
+  /** True until the node is ready, and again once it starts to shut down. */
   #refusing = true;
   #refusal: readonly [ErrorCode, string] = stopping;
 
@@ -124,14 +124,14 @@ export class HttpApi {
     this.#refusal = stopping;
   }
 
-  /** Until {@link start}, whoever asks is told why nobody is served. */
+  /** Ends the watches, and rejects new requests with the given reason until {@link start} is called. */
   turnAway({ code, detail }: { readonly code: ErrorCode; readonly detail: string }): void {
     this.#refusal = [code, detail];
     this.#refusing = true;
     this.#watches.stop();
   }
 
-  /** What is open is answered: after `drainMs` with STOPPING, as new requests are from now on. */
+  /** Shuts down gracefully. New requests fail with `STOPPING`, and so do those still open after `drainMs`. */
   async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
     this.#refusing = true;
     this.#watches.stop();
@@ -142,7 +142,7 @@ export class HttpApi {
     await this.terminate();
   }
 
-  /** Ends all connections at once. */
+  /** Closes all connections immediately. */
   async terminate(): Promise<void> {
     this.#refusing = true;
     this.#documents.stop();
@@ -174,7 +174,10 @@ async function getReceipt(asking: Asking, request: FastifyRequest, reply: Fastif
   return receiptBody(expectAnswer(answer, 'receipt'), asking.region);
 }
 
-/** Each region knows its own writes alone: "unknown" would be wrong of what is well known in another one. */
+/**
+ * Rejects a receipt or ticket from another region. A region knows only its own writes, so reporting "unknown" would be
+ * misleading.
+ */
 function requireOwn(
   code: 'RECEIPT_UNKNOWN' | 'TICKET_UNKNOWN',
   write: { readonly region: string } | null,

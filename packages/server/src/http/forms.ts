@@ -1,4 +1,4 @@
-/** What a value may be answered as: in JSON with its version, or alone, as bytes or as text. */
+/** The representation of a value in a response: JSON with its version, or the bare value as bytes or text. */
 export type Form = 'json' | 'bytes' | 'text';
 
 const mediaTypes: Readonly<Record<Form, string>> = {
@@ -13,8 +13,9 @@ interface Range {
 }
 
 /**
- * What a caller likes best (RFC 9110, section 12.5.1). Of what it likes equally well, that which it names more exactly, then
- * earlier: what browsers and axios send is JSON. So is what fits nothing that there is. `isRaw`: JSON is not among the forms.
+ * Picks the representation from the `Accept` header (RFC 9110, section 12.5.1). Equal weights are ordered by
+ * specificity and then by position, so the defaults of browsers and axios get JSON. JSON is also the fallback if
+ * nothing matches. With `isRaw`, JSON is excluded and the fallback is bytes.
  */
 export function formOf(accept: string | undefined, isRaw: boolean): Form {
   const ranges = readRanges(accept ?? '');
@@ -26,7 +27,7 @@ export function formOf(accept: string | undefined, isRaw: boolean): Form {
   return liked[0]?.form ?? forms[0] ?? 'json';
 }
 
-/** By the most exact range that covers the type. */
+/** Returns the preference for `type` from the most specific media range that covers it. */
 function likingOf(
   type: string,
   ranges: readonly Range[],

@@ -23,7 +23,7 @@ import { RollbackMemory } from './rollback-memory.ts';
 
 export type RollbackLimits = RollbackRequest['limits'];
 
-/** What a rollback request names. */
+/** The key or prefix of a rollback request, and its query parameters. */
 interface Target {
   readonly scope: Pick<RollbackRequest, 'key' | 'prefix' | 'ifVersion'>;
   readonly parameters: Parameters;
@@ -126,7 +126,7 @@ function prefixTarget(asking: Asking, reply: FastifyReply): Target {
   const { prefix, all = false, dryRun = false } = parameters;
   if (prefix === undefined)
     throw new HttpError('BAD_REQUEST', 'prefix: is required; for one key, use /v1/rollback/<key>');
-  // In a script, it is often a variable that is not set.
+  // In a script, an empty prefix is often an unset variable.
   if (prefix === '' && !all && !dryRun)
     throw new HttpError('BAD_REQUEST', 'prefix: is empty; to roll back every key, set all=true');
   if (preconditionOf(reply.request, prefix) !== null)
@@ -151,7 +151,8 @@ async function rollBack(
     }
     return rollbackBody(repeatedRollback(earlier, scope.key), asking.region);
   }
-  // Undoing a key twice would redo it, so its one transaction carries the idempotency key. A prefix has a fixed goal, and can resume.
+  // Undoing a key twice would redo it, so its one transaction carries the idempotency key. A prefix rollback has a
+  // fixed target, and can resume.
   const idempotency = scope.prefix ? undefined : steps?.idempotency;
   const answer = await rollback(
     (operation) =>
@@ -183,7 +184,7 @@ async function rollBack(
   return body;
 }
 
-/** The changes of the earlier attempt are in the history, and this one makes none. */
+/** The result of a retried rollback. It lists no changes, because the earlier attempt made them. */
 function repeatedRollback(earlier: Answer, key: string): RollbackResult {
   const result = { kind: 'rollback', atomic: true, applied: 0, changes: [], skipped: [], timeout: false } as const;
   const isRefused = earlier.kind === 'txn' && !earlier.succeeded;
@@ -235,7 +236,10 @@ async function purge(asking: Asking, request: FastifyRequest, reply: FastifyRepl
   return page?.kind === 'history' && page.conflicts ? { ...body, conflicts: true } : body;
 }
 
-/** Ignoring `{"revision": 41}` or `{"dryRun": true}` would write something else than the caller asked for. */
+/**
+ * Rejects a body, because ignoring `{"revision": 41}` or `{"dryRun": true}` would write something that the caller did
+ * not intend.
+ */
 function requireNoBody({ body }: FastifyRequest): void {
   if (Buffer.isBuffer(body) && !/^\s*(\{\s*\}\s*)?$/.test(body.toString('latin1')))
     throw new HttpError('BAD_REQUEST', 'this request takes no body; pass its options in the query');

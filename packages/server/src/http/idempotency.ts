@@ -6,12 +6,12 @@ import { readQuery } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
 export interface IdempotencyOptions {
-  /** What the write is about, usually its key. */
+  /** The target of the write, usually its key. */
   readonly target: string;
   readonly keepMs: number;
 }
 
-/** These parameters change how a write is carried out and not what it does, so a retry may use other values. */
+/** These parameters change how a write is delivered, not its effect, so a retry may use other values. */
 const deliveryParameters: ReadonlySet<string> = new Set([
   'consistent',
   'blocking',
@@ -21,7 +21,9 @@ const deliveryParameters: ReadonlySet<string> = new Set([
   'skipSchema',
 ]);
 
-/** Translates the `Idempotency-Key` header; undefined if the write has none. Throws {@link HttpError}. */
+/**
+ * Reads the `Idempotency-Key` header. Returns undefined if it is absent, and throws {@link HttpError} if it is empty.
+ */
 export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions): Idempotency | undefined {
   const { request } = reply;
   const header = request.headers['idempotency-key'];
@@ -42,10 +44,10 @@ export function carrierOf(key: string): WriteOperation {
   return { kind: 'txn', compares: [], then: [{ kind: 'get', key }], otherwise: [] };
 }
 
-/** The region stores the detail, which can quote a long part of the request. */
+/** The region stores the failure's detail, which can quote a long part of the request, so its length is limited. */
 const detailLengthMax = 2_048;
 
-/** Records `failure` as the request's result, unless an earlier attempt has one. */
+/** Returns options that record the failure as the request's result, unless an earlier attempt already has a result. */
 export function failing(idempotency: Idempotency, { code, detail }: FailedCondition): Idempotency {
   const shortened = detail.slice(0, detailLengthMax).replace(/\p{Surrogate}$/u, '');
   return { ...idempotency, mode: 'fail', failure: { code, detail: shortened } };

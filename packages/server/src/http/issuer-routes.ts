@@ -15,7 +15,7 @@ import { HttpError } from './problem.ts';
 const [issuersPath, bindingsPath] = ['/v1/access/issuers/', '/v1/access/bindings/'];
 const explainSchema = z.strictObject({ token: z.string() });
 
-/** Tells a caller that has no token yet where to get one. */
+/** Adds the public route that tells a caller without a token where to get one. */
 export function addLoginRoute(app: FastifyInstance, access: NodeAccess): void {
   app.get(loginPath, { config: { isPublic: true } }, async () => {
     if (!access.isKnown) throw new HttpError('NO_LEADER', 'the node is not ready yet');
@@ -23,7 +23,7 @@ export function addLoginRoute(app: FastifyInstance, access: NodeAccess): void {
   });
 }
 
-/** Issuers, bindings, and the explanation of a JWT. */
+/** Adds the routes that manage issuers and bindings, and the route that explains a JWT. */
 export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void {
   const { access } = admin;
   const { issuers } = access.table;
@@ -43,7 +43,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     admin.enter(request);
     const name = nameIn(request.url, issuersPath);
     if (!issuers.byName.has(name)) throw new HttpError('NOT_FOUND', `issuer ${name} does not exist`);
-    // Its bindings are no obstacle, because deleting an issuer can be urgent.
+    // Remaining bindings do not block the deletion, because deleting an issuer can be urgent.
     await admin.delete(reply, issuerKey(name));
     admin.audit(request, 'deleted an issuer', { issuer: name });
     const left = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
@@ -89,7 +89,10 @@ function readRecord<Stored>(
   return { name, record };
 }
 
-/** A token belongs to one issuer. Only fixed keys can tell apart two with the same URL and audience, such as two Kubernetes clusters. */
+/**
+ * Each token must match exactly one issuer. Only static keys can distinguish two issuers with the same URL and
+ * audience, such as two Kubernetes clusters.
+ */
 function requireDistinct(access: NodeAccess, name: string, { url, audience, jwks }: IssuerRecord): void {
   const keysOf = (set: IssuerRecord['jwks']): string[] => set?.keys.map(({ n, x }) => n ?? x ?? '') ?? ['fetched'];
   const sharesKeys = (other: IssuerRecord): boolean => keysOf(other.jwks).some((key) => keysOf(jwks).includes(key));

@@ -2,7 +2,7 @@ import { isWellFormed, readText, TextError, utf8Encode, utf8Length } from '@sker
 import type { z } from 'zod';
 import { HttpError } from './problem.ts';
 
-/** The JSON body, checked. Throws {@link HttpError}. */
+/** Parses a JSON body and validates it against `schema`. Throws {@link HttpError}. */
 export function readJson<T>(contentType: string | undefined, body: unknown, schema: z.ZodType<T>): T {
   const { mediaType, charset } = readContentType(contentType);
   if (mediaType !== 'application/json')
@@ -22,14 +22,14 @@ export function readJson<T>(contentType: string | undefined, body: unknown, sche
   throw new HttpError('BAD_REQUEST', [...(issue?.path ?? []), issue?.message].join(': '));
 }
 
-/** Both in lower case, '' where the header does not say. */
+/** Returns both parts in lower case. A part that the header omits is an empty string. */
 export function readContentType(header = ''): { readonly mediaType: string; readonly charset: string } {
   const type = header.toLowerCase();
   const [, charset = ''] = /;\s*charset\s*=\s*"?([^;"\s]*)/.exec(type) ?? [];
   return { mediaType: type.split(';', 1)[0]?.trim() ?? '', charset };
 }
 
-/** Whether text in UTF-8 may be called so. */
+/** Whether the charset label is compatible with UTF-8. */
 export function isUtf8(charset: string): boolean {
   return ['', 'utf-8', 'utf8', 'us-ascii'].includes(charset);
 }
@@ -47,7 +47,7 @@ export function bodyText(body: unknown, charset: string): string {
   }
 }
 
-/** Bytes that stand in a JSON body as `name`. Throws {@link HttpError}. */
+/** Decodes the JSON field `name` to bytes. Throws {@link HttpError}. */
 export function bytesOf(name: string, value: string, encoding: 'base64' | 'text' | undefined): Uint8Array {
   if (encoding !== 'base64') {
     if (!isWellFormed(value))
@@ -55,7 +55,7 @@ export function bytesOf(name: string, value: string, encoding: 'base64' | 'text'
     return utf8Encode(value);
   }
   const bytes = Buffer.from(value, 'base64');
-  // Node skips what is not base64; that would write something else than was meant.
+  // Node silently skips invalid base64 characters, which would store a value that the caller did not intend.
   if (bytes.toString('base64').replaceAll('=', '') !== value.replaceAll('=', '')) {
     throw new HttpError('BAD_REQUEST', `${name} is not valid base64`);
   }

@@ -54,13 +54,16 @@ async function getKey(asking: Asking, request: FastifyRequest, reply: FastifyRep
   if (sendKnown(reply, answer, form)) return reply;
   if (form === 'json') return keyBody(answer, asking.region);
   if (answer.value === null) throw new HttpError('NOT_FOUND', 'the key does not exist');
-  // Whoever is told that bytes are text puts something else in place of those that are none.
+  // Label the value as text only if it is valid UTF-8, because a client would replace the invalid bytes.
   const isText = form === 'text' && utf8Decode(answer.value) !== null;
   reply.type(isText ? 'text/plain; charset=utf-8' : 'application/octet-stream');
   return reply.send(Buffer.from(answer.value));
 }
 
-/** The body is the value, whatever it is. Only what a type says of its bytes is looked at, since readers take text for UTF-8. */
+/**
+ * Stores the body verbatim as the value. The content type is checked only for multipart and for its charset, because
+ * readers assume that text is UTF-8.
+ */
 async function putKey(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const key = pathRest(request.url, prefix);
   const { mediaType, charset } = readContentType(request.headers['content-type']);
@@ -141,7 +144,10 @@ interface ConditionalSwap {
   readonly parameters: Parameters;
 }
 
-/** Both must hold: the version, or it is a problem as for every write; then the old value. */
+/**
+ * Runs a swap that also has a version precondition. A version mismatch is `PRECONDITION_FAILED`, as for any write, and
+ * takes precedence over a mismatch of the old value.
+ */
 async function swapIf(
   asking: Asking,
   reply: FastifyReply,

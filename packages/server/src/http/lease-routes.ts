@@ -12,9 +12,9 @@ import { HttpError } from './problem.ts';
 
 const prefix = '/v1/leases/';
 const renewSuffix = '/renew';
-/** The lease of a short TTL can expire between its grant and the write. */
+/** A lease with a short TTL can expire between its grant and the write. */
 const ttlAttemptsMax = 3;
-/** An unused lease that is not revoked in this time expires by itself. */
+/** The timeout for revoking an unused lease. If that fails, the lease expires by itself. */
 const cleanupMs = 1_000;
 
 type LeaseOperation = Extract<WriteOperation, { kind: 'leaseGrant' | 'leaseKeepAlive' | 'leaseRevoke' }>;
@@ -131,7 +131,10 @@ function isRefused(answer: Answer): boolean {
   return answer.kind === 'key' && answer.outcome === 'refused';
 }
 
-/** The key has not been written yet, so the grant's ticket and an unknown outcome are of no concern to the caller. */
+/**
+ * Throws unless the lease was granted. The key has not been written yet, so the error is definite and omits the grant's
+ * ticket.
+ */
 function requireGranted(answer: Answer): void {
   if (answer.kind === 'error') throw new HttpError(answer.code, answer.detail, { definite: true });
   requireInTime({ timeout: expectAnswer(answer, 'lease').timeout });

@@ -23,7 +23,7 @@ export function sendLongList<Name extends string>(
   return reply.type('application/json; charset=utf-8').send(payload);
 }
 
-/** `fields` is the text of an object that is not empty. The last chunk is the return value. */
+/** `fields` is the JSON text of a non-empty object. The last chunk is the generator's return value. */
 function* chunksOf(fields: string, name: string, items: Iterable<unknown>): Chunks {
   let chunk = `${fields.slice(0, -1)},"${name}":[`;
   let separator = '';

@@ -2,38 +2,41 @@ import type { FastifyInstance, RouteOptions } from 'fastify';
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** Of a route that ends in `*`: what the address must end in, too. */
+    /** For a route that ends in `*`: the suffix that the path must have. */
     readonly endsIn?: string;
-    /** Of a route that ends in `*`: the rest of the address has no slash. */
+    /** For a route that ends in `*`: the rest of the path must not contain a slash. */
     readonly isOneSegment?: boolean;
-    /** Answered without an access token. */
+    /** The route requires no access token. */
     readonly isPublic?: boolean;
-    /** The setting behind `bodyLimit`; default: that of JSON. */
+    /** The name of the setting behind `bodyLimit`, for error messages. Defaults to `clientLimits.httpJsonBytesMax`. */
     readonly limit?: string;
   }
 }
 
 interface Address {
   readonly start: string;
-  /** null: nothing may follow. */
+  /** The suffix that the path must have. If null, the path must equal `start`. */
   readonly end: string | null;
   readonly isOneSegment?: boolean;
   readonly method: string;
 }
 
-/** Which methods each address takes. Routes that are added afterwards are noted, and wherever there is `GET` there is `HEAD`. */
+/**
+ * Records the HTTP methods of each path, for routes added after construction. Also adds a `HEAD` route for every `GET`
+ * route.
+ */
 export class Methods {
   readonly #addresses: Address[] = [];
 
   constructor(app: FastifyInstance) {
     app.addHook('onRoute', (route) => {
       for (const method of [route.method].flat()) this.#addresses.push(addressOf(route, method));
-      // Not the one of Fastify, which says that what was not modified is empty. Node leaves the body out by itself.
+      // Fastify's own `HEAD` route reports a 304 response as having an empty body. Node omits the body by itself.
       if (route.method === 'GET') app.route({ ...route, method: 'HEAD' });
     });
   }
 
-  /** None if there is nothing at this path. */
+  /** Returns the methods that the path accepts, or an empty list if no route matches it. */
   at(path: string): readonly string[] {
     const taken = this.#addresses.filter((address) => matches(address, path));
     return [...new Set(taken.map(({ method }) => method))];

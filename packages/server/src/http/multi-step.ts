@@ -12,8 +12,8 @@ export interface MultiStepOptions {
 }
 
 /**
- * The idempotency key of a request that reads before it writes. A retry would read something else, so it first asks whether an earlier
- * attempt has completed. Without an idempotency key, nothing is sent.
+ * Handles the idempotency key of a request that reads before it writes. A retry would read different data, so it first
+ * checks whether an earlier attempt has completed. Without an idempotency key, nothing is sent.
  */
 export class MultiStepRequest {
   readonly idempotency: Idempotency | undefined;
@@ -41,7 +41,10 @@ export class MultiStepRequest {
     await this.#send(this.idempotency && { ...this.idempotency, mode: 'mark' });
   }
 
-  /** Records and throws the failure, or returns the result of an attempt that completed first. Null: nothing could be recorded. */
+  /**
+   * Records and throws the failure, or returns the result of an attempt that completed first. Returns null if nothing
+   * could be recorded.
+   */
   fail(failure: FailedCondition): Promise<Answer | null> {
     return this.#send(this.idempotency && failing(this.idempotency, failure));
   }

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { pathOf } from '../request-path.ts';
 import { HttpError } from './problem.ts';
 
-/** Also as Python writes it: `params={"blocking": False}`. */
+/** Case-insensitive, because Python sends `False` for `params={"blocking": False}`. */
 const flag = z
   .stringFormat('flag', /^(true|false)$/i, { error: 'must be true or false' })
   .transform((text) => text.toLowerCase() === 'true')
@@ -39,7 +39,10 @@ const revision = z
   .transform(Number)
   .optional();
 const timestamp = z.iso.datetime({ offset: true });
-/** Milliseconds since 1970. An unencoded plus sign in a zone arrives as a space. */
+/**
+ * Parses a timestamp, or a duration before now, to Unix milliseconds. An unencoded plus sign in a zone offset arrives
+ * as a space.
+ */
 const time = z
   .string()
   .transform((text) => {
@@ -125,7 +128,7 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   partitions: numbers,
 };
 
-/** The query of an address that takes these parameters and no others. Throws {@link HttpError}. */
+/** Parses the query string, which may contain only the parameters in `names`. Throws {@link HttpError}. */
 export function readParameters(url: string, names: readonly (keyof Parameters)[]): Parameters {
   const schema = z.strictObject(Object.fromEntries(names.map((name) => [name, kinds[name]])));
   const result = schema.safeParse(readQuery(url));
@@ -140,7 +143,10 @@ export function readParameters(url: string, names: readonly (keyof Parameters)[]
   throw new HttpError('BAD_REQUEST', `${issue?.path.join('.')}: ${issue?.message}`);
 }
 
-/** Not by the router, which leaves what is not UTF-8 as it stands: `?prefix=%E9` would name other keys. */
+/**
+ * Decodes the query string strictly. The router leaves invalid UTF-8 undecoded, so `?prefix=%E9` would match the wrong
+ * keys.
+ */
 export function readQuery(url: string): Record<string, string> {
   const at = url.indexOf('?');
   const query: Record<string, string> = {};
@@ -155,7 +161,10 @@ export function readQuery(url: string): Record<string, string> {
 
 export const timeoutMsDefault = 1_000;
 
-/** null: blocking. A request that names a timeout does not block, unless it says both, which is a contradiction. */
+/**
+ * Returns the request's timeout, or null if it blocks. A `timeout` implies `blocking=false`, and cannot be combined
+ * with `blocking=true`.
+ */
 export function timeoutMsOf({ blocking, timeout }: Parameters): number | null {
   if (blocking === true && timeout !== undefined)
     throw new HttpError('BAD_REQUEST', 'timeout: cannot be combined with blocking=true');
@@ -163,21 +172,24 @@ export function timeoutMsOf({ blocking, timeout }: Parameters): number | null {
   return null;
 }
 
-/** Shares one timeout among the calls of a request: the result returns the time that is left. */
+/** Shares one timeout among the calls of a request. The returned function reports the remaining time. */
 export function countdown(timeoutMs: number | null): () => number | null {
   const startMs = performance.now();
   return () => (timeoutMs === null ? null : Math.max(0, Math.ceil(timeoutMs - (performance.now() - startMs))));
 }
 
-/** How long a read is waited for. */
+/** The timeout of a read. */
 export interface Patience {
-  /** null: as long as it takes. */
+  /** Null means no timeout. */
   readonly timeoutMs: number | null;
-  /** The caller said nothing of it: what is waited for on the way has bounds of its own. */
+  /**
+   * True if the caller set neither `timeout` nor `blocking`. Intermediate waits, such as for the session, then use
+   * their own limits.
+   */
   readonly isDefault: boolean;
 }
 
-/** A read without a word on time ends by then: proxies and callers hang on one that a lost majority never answers. */
+/** The default timeout of a read. Without it, proxies and callers would wait forever while the region has no quorum. */
 export const readTimeoutMsDefault = 30_000;
 
 export function patienceOf(parameters: Parameters): Patience {
@@ -187,8 +199,8 @@ export function patienceOf(parameters: Parameters): Patience {
 }
 
 /**
- * What follows `prefix` in the path, percent-decoded. The router's own decoding is passed by, since it does not tell bad
- * UTF-8 from a path that it does not know.
+ * Returns the percent-decoded path after `prefix`. Bypasses the router's decoding, which does not distinguish invalid
+ * UTF-8 from an unknown path.
  */
 export function pathRest(url: string, prefix: string): string {
   return decodePercent(pathOf(url).slice(prefix.length));

@@ -43,7 +43,8 @@ test('requests sent ahead are carried out a few at a time while nobody reads the
   let before = -1;
   while (keys().length > before) {
     before = keys().length;
-    // The kernel takes some answers. That no more is asked for then is told by nothing but time.
+    // The kernel buffers some responses. No event shows that the server has then stopped handling requests, so the test
+    // has to wait.
     await new Promise((resolve) => setTimeout(resolve, 300));
   }
   expect(before).toBeLessThan(400);

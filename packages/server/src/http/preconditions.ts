@@ -5,7 +5,10 @@ import { readTags, versionOf } from './replies.ts';
 
 export type VersionCompare = Extract<Compare, { kind: 'version' }>;
 
-/** What `If-Match: "version"`, `If-Match: *` or `If-None-Match: *` asks of the key; null if neither is there. */
+/**
+ * Converts `If-Match: "version"`, `If-Match: *` or `If-None-Match: *` to a version comparison. Returns null if neither
+ * header is present.
+ */
 export function preconditionOf({ headers }: FastifyRequest, key: string): VersionCompare | null {
   const { 'if-match': ifMatch, 'if-none-match': ifNoneMatch } = headers;
   if (ifMatch !== undefined && ifNoneMatch !== undefined)
@@ -22,18 +25,21 @@ export function preconditionOf({ headers }: FastifyRequest, key: string): Versio
   return { kind: 'version', key, relation: '=', version: versionOf(tag) };
 }
 
-/** For writes that cannot be conditional: an ignored precondition would be taken for one that holds. */
+/**
+ * Rejects preconditions on writes that cannot be conditional, because the caller would assume that an ignored
+ * precondition held.
+ */
 export function rejectPreconditions({ headers }: FastifyRequest): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined)
     throw new HttpError('BAD_REQUEST', 'on writes, If-Match and If-None-Match are supported only under /v1/kv');
 }
 
-/** Whether a key of this version (null: there is none) is what was asked for. */
+/** Whether the `current` version (null if the key does not exist) satisfies the comparison. */
 export function holds({ relation, version }: VersionCompare, current: string | null): boolean {
   return relation === '=' ? current === version : current !== null;
 }
 
-/** `isBehind`: the version that the caller knows may come here yet. */
+/** `isBehind` means that the version that the caller knows may not have reached this region yet. */
 export function preconditionFailed(
   key: string,
   { region, isBehind }: { region: string; isBehind: boolean },

@@ -3,9 +3,9 @@ import type { Answer, ClientRequest } from '@skerry/replica';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { FaceHarness } from '../testing/face-harness.ts';
 
-/** What the replica holds: names of keys of any type. */
+/** The keys, of any type, that the replica stores. */
 let keys: Set<string>;
-/** Deletes that are answered before the majority is lost. */
+/** The number of deletes that succeed before the quorum is lost. */
 let answersLeft: number;
 let harness: FaceHarness;
 beforeEach(() => {

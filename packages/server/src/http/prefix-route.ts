@@ -7,7 +7,10 @@ import { MultiStepRequest } from './multi-step.ts';
 import { countdown, timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
-/** Keys that are deleted side by side; the next ones follow when they are gone, so that others have their turn. */
+/**
+ * The number of keys deleted concurrently. Each batch completes before the next starts, so that other requests are not
+ * starved.
+ */
 const stepKeys = 128;
 
 type ListAnswer = Extract<Answer, { kind: 'list' }>;
@@ -23,7 +26,7 @@ interface Deletion {
   readonly waitsForRegions: boolean;
 }
 
-/** Deletes the keys of all types under a prefix, and says how many there were. */
+/** Deletes the keys of all types under a prefix, and returns their count. */
 export async function deletePrefix(
   asking: Asking,
   request: FastifyRequest,
@@ -33,7 +36,7 @@ export async function deletePrefix(
   const { prefix, all = false } = parameters;
   if (prefix === undefined)
     throw new HttpError('BAD_REQUEST', 'prefix: is required; to delete one key, use /v1/kv/<key>');
-  // In a script, it is often a variable that is not set.
+  // In a script, an empty prefix is often an unset variable.
   if (prefix === '' && !all) throw new HttpError('BAD_REQUEST', 'prefix: is empty; to delete every key, set all=true');
   if (request.headers['if-match'] !== undefined || request.headers['if-none-match'] !== undefined)
     throw new HttpError('BAD_REQUEST', 'If-Match and If-None-Match apply only to a single key');
@@ -47,7 +50,10 @@ export async function deletePrefix(
   };
 }
 
-/** With `regions`, a second pass removes the writes that a read of those regions brings in, and no local write made since (I19). */
+/**
+ * With `regions`, a second pass removes the writes that a read of those regions brings in. It spares local writes made
+ * since the first pass (I19).
+ */
 async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deletion): Promise<number> {
   const { prefix, timeoutMs, waitsForRegions } = deletion;
   const leftMs = countdown(timeoutMs);
@@ -56,7 +62,7 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deleti
     leftMs,
   });
   let deleted = 0;
-  // Each call that is open looks whether the asker is still there.
+  // Each pending call adds a `close` listener to detect a client disconnect.
   reply.raw.setMaxListeners(2 * stepKeys);
   const local = <T>(calls: () => Promise<T>): Promise<T> => asking.withoutRegions(reply, calls);
   const pass = async (remove: typeof deleteOne): Promise<void> => {
@@ -93,7 +99,7 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deleti
   return deleted;
 }
 
-/** Whether there was such a key: looked up and deleted in one step, or two callers would both count it. */
+/** Returns whether the key existed. One transaction checks and deletes it, so that two callers cannot both count it. */
 async function deleteOne(asking: Asking, reply: FastifyReply, { key, leftMs }: Step): Promise<boolean> {
   const operation: WriteOperation = {
     kind: 'txn',

@@ -1,9 +1,9 @@
 import { errorEntry, type ErrorCode, type HttpProblem, type HttpViolation } from '@skerry/protocol';
 
-/** Of every answer: the region that gave it. */
+/** The response header that names the responding region. */
 export const regionHeader = 'skerry-region';
 
-/** Ends the handling of an HTTP request with a problem. */
+/** Fails an HTTP request with an `application/problem+json` response. */
 export class HttpError extends Error {
   override readonly name = 'HttpError';
   readonly problem: HttpProblem;
@@ -27,7 +27,7 @@ export class HttpError extends Error {
       status: entry.httpStatus,
       detail,
       code,
-      // An error that carries a ticket is indefinite whatever stands in the table.
+      // An error that carries a ticket is always indefinite, regardless of the error table.
       definite: options.ticket === undefined && (options.definite ?? entry.definite),
       retry: entry.retry,
       ...(options.ticket === undefined ? {} : { ticket: ticketAddress(options.ticket) }),
@@ -37,7 +37,7 @@ export class HttpError extends Error {
     };
   }
 
-  /** The problem as a node of this region tells it; null: of none that is named. */
+  /** Returns the problem body with the responding region, unless `region` is null. */
   of(region: string | null): HttpProblem {
     return region === null ? this.problem : { ...this.problem, region };
   }

@@ -6,11 +6,14 @@ import type { Form } from './forms.ts';
 import type { Parameters } from './parameters.ts';
 import { HttpError, receiptAddress } from './problem.ts';
 
-/** What a write of a key came to; 202 with the address of the receipt if it was quorum-less. */
+/**
+ * Sets the status and headers for a single-key write, and returns the body. A quorum-less write gets 202 with the URL
+ * of its receipt.
+ */
 export function sendWritten(reply: FastifyReply, answer: KeyAnswer, region: string): HttpKeyResponse {
   requireInTime(answer);
   tagVersion(reply, answer, 'json');
-  // The caller wants to see the current value, so a refusal is a response and not a problem.
+  // A refusal is a normal response rather than a problem, because the caller needs the current value.
   if (answer.outcome === 'refused') reply.code(409);
   if (answer.receipt !== undefined) reply.code(202).header('location', receiptAddress(answer.receipt));
   return keyBody(answer, region);
@@ -29,15 +32,18 @@ export function requireFresh(
 
 function tagVersion(reply: FastifyReply, { version, behind }: KeyAnswer, form: Form): void {
   if (version !== null) reply.header('etag', `"${tagOf(version, form)}"`);
-  // Who asked for the bytes alone has no other place to see it.
+  // A raw response has no JSON body in which to report `behind`.
   if (behind !== undefined) reply.header('skerry-behind', 'true');
 }
 
-/** True: the reader has this version already, there is nothing else to tell, and it was told so. */
+/**
+ * Sets the caching headers. Sends 304 and returns true if the client already has this version and the read is not
+ * `behind`.
+ */
 export function sendKnown(reply: FastifyReply, answer: KeyAnswer, form: Form): boolean {
   const { version, behind } = answer;
   tagVersion(reply, answer, form);
-  // Caches may keep the value, if they ask each time whether it is still the one.
+  // Caches may store the value, but must revalidate it on every use.
   reply.header('cache-control', 'no-cache').header('vary', 'Accept, Origin');
   if (version === null || behind !== undefined) return false;
   if (!readTags(reply.request.headers['if-none-match']).includes(tagOf(version, form))) return false;
@@ -45,17 +51,19 @@ export function sendKnown(reply: FastifyReply, answer: KeyAnswer, form: Form): b
   return true;
 }
 
-/** Each form has a tag of its own, or a cache would give one for the other. */
+/** Each representation has its own ETag, so that a cache does not serve one for another. */
 function tagOf(version: string, form: Form): string {
   return form === 'json' ? version : `${version}-${form}`;
 }
 
-/** Of the tag of any form, also with what proxies that compress add to it (`-gzip`). */
+/**
+ * Extracts the version from the ETag of any representation, ignoring suffixes that compressing proxies add (`-gzip`).
+ */
 export function versionOf(tag: string): string {
   return tag.split('-', 1)[0] ?? '';
 }
 
-/** The tags of `"a", W/"b"`; none if the header is absent or of another form. */
+/** Parses an ETag list such as `"a", W/"b"`. Returns an empty list if the header is absent or has no quoted tags. */
 export function readTags(header: string | undefined): string[] {
   return [...(header ?? '').matchAll(/"([^"]*)"/g)].map(([, tag]) => tag ?? '');
 }

@@ -1,7 +1,7 @@
 import type { RollbackRequest } from '@skerry/protocol';
 import type { FastifyReply } from 'fastify';
 
-/** The heap that the objects of one change take, besides its key and values. */
+/** The heap usage of one change, excluding its key and values. */
 const changeOverheadBytes = 768;
 /** A rollback of this size proceeds even while others hold all the memory, because it is often urgent. */
 const smallBytes = 1_024 * 1_024;

@@ -41,9 +41,12 @@ const schemasPath = '/v1/schemas/';
 const validatePath = '/v1/validate/';
 const schemasMax = 2_000;
 const patternsMax = 32;
-/** A refusal lists about this many violations by stored values. */
+/** The approximate number of violating stored values that an error lists. */
 const listedMax = 20;
-/** A node that hosts no replica of a record learns of its own change through a watch. */
+/**
+ * How long a request waits for its schema change to take effect on this node. A node that hosts no replica of the
+ * record learns of it through a watch.
+ */
 const inForceMsMax = 1_000;
 
 /** Manages schemas, and validates values without writing them. */

@@ -15,7 +15,7 @@ export interface StoredQuery {
   readonly schemas: Schemas;
   /** Replaces the schemas that the node knows. */
   readonly only: SchemaTable | undefined;
-  /** In order. None contains another, and the caller may read all of each. */
+  /** Sorted, with none containing another. The caller may read every key under them. */
   readonly prefixes: readonly string[];
   readonly after: string;
   readonly consistent: boolean;
@@ -40,7 +40,7 @@ export async function checkStoredPage(reply: FastifyReply, query: StoredQuery): 
   };
 }
 
-/** Empty prefixes are skipped, and a page ends with the first one that has keys. */
+/** Skips the prefixes that have no keys. A page never extends beyond the first prefix that has some. */
 async function listPage(
   reply: FastifyReply,
   { asking, prefixes, after, consistent }: StoredQuery,

@@ -5,7 +5,10 @@ import { expectAnswer, requireInTime } from './bodies.ts';
 
 const timeoutMs = 10_000;
 
-/** Stores a record as JSON, or deletes it if it is null. The request must have become the node's own. */
+/**
+ * Stores a record as JSON, or deletes it if it is null. The request must already run with the node's own privileges
+ * (`setCaller` with null).
+ */
 export async function writeSystemRecord(
   asking: Asking,
   reply: FastifyReply,

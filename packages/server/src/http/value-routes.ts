@@ -15,9 +15,12 @@ import { pathRest, timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
 import { sendKnown, sendWritten } from './replies.ts';
 
-/** Values of one type: read by `GET`, written by one other method. `DELETE /v1/kv/<key>` takes every type. */
+/**
+ * The routes of one value type, which is read with `GET` and written with one other method. `DELETE /v1/kv/<key>`
+ * deletes any type.
+ */
 interface ValueFace {
-  /** Ends in a slash; the key follows. */
+  /** The path prefix before the key, with a trailing slash. */
   readonly prefix: string;
   readonly type: ValueType;
 }
@@ -56,7 +59,7 @@ async function changeValue(asking: Asking, { prefix, type }: ValueFace, reply: F
   return sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
 }
 
-/** The change that a body asks for, which has the form that `httpBodySchema` demands. */
+/** Converts a body that matches `httpBodySchema` to a change. */
 function changeOf(type: ValueType, body: Readonly<Record<string, unknown>>): ValueChange {
   if ('enabled' in body) return { type, action: body['enabled'] === true ? 'enable' : 'disable' } as ValueChange;
   const changes: Readonly<Record<string, Readonly<Record<string, keyof FieldKinds>>>> = valueTypes[type].changes;

@@ -10,25 +10,25 @@ import { expectAnswer, watchEvent } from './bodies.ts';
 import { readParameters } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
-/** How long the head waits for the first answer, so that a watch that is refused gets a status of its own. */
+/** How long the response headers wait for the first result, so that a refused watch can get an error status. */
 const headDelayMs = 100;
-/** A comment this often keeps proxies from taking the stream for dead. */
+/** The interval of keepalive comments, which stop proxies from closing an idle stream. */
 const keepAliveMs = 15_000;
-/** How often it is looked whether the caller's token is still valid. */
+/** The interval at which the caller's token is checked again. */
 const lookMs = 250;
 
-/** nginx would keep the events until it has a page of them. */
+/** `x-accel-buffering` stops nginx from holding events until its buffer is full. */
 const streamHeaders = { 'content-type': 'text/event-stream', 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
 
 /**
- * An event source that is answered with any status but 200 gives up for good. So what will pass is told as an event, after which
- * it comes again.
+ * Whether to report an error as an event. An `EventSource` gives up permanently on any status but 200, so a temporary
+ * error is sent as an event, after which it reconnects.
  */
 export function isForLater({ headers }: FastifyRequest, { problem }: HttpError): boolean {
   return problem.retry !== 'no' && (headers.accept ?? '').includes('text/event-stream');
 }
 
-/** The whole answer to a watch that {@link isForLater}. */
+/** Sends a complete event stream with only the error and a retry delay. See {@link isForLater}. */
 export function sendForLater(reply: FastifyReply, error: HttpError, region: string): FastifyReply {
   return reply.headers(streamHeaders).send(`retry: 3000\n${errorEvent(error, region)}`);
 }
@@ -38,14 +38,17 @@ function errorEvent(error: HttpError, region: string): string {
 }
 
 interface WatchStreamsOptions {
-  /** Of this node. */
+  /** This node's region. */
   readonly region: string;
   readonly asking: Asking;
   readonly limits: ClientLimits;
   readonly countError: (code: ErrorCode) => void;
 }
 
-/** Streams of server-sent events that are open; each goes on elsewhere from its `Last-Event-ID` when this node stops. */
+/**
+ * The open server-sent event streams. When this node stops, each client resumes on another node from its
+ * `Last-Event-ID`.
+ */
 export class WatchStreams {
   readonly #options: WatchStreamsOptions;
   readonly #open = new Set<WatchStream>();
@@ -69,8 +72,8 @@ export class WatchStreams {
     const lastEventId = request.headers['last-event-id'];
     const { asking, region } = this.#options;
     const given = typeof lastEventId === 'string' ? lastEventId : (cursor ?? null);
-    // An event source that lost its region goes on by itself wherever it is answered. What it has missed here cannot be told
-    // by a cursor of another region, so it gets the state.
+    // An `EventSource` that lost its region reconnects automatically, possibly to this one. Another region's cursor
+    // does not identify the changes that it missed here, so send it the full state.
     const after = given !== null && isCursorOfOtherRegion(given, region) ? '' : given;
     const session = asking.afterOf(reply, key ?? null);
     reply.hijack();
@@ -94,7 +97,7 @@ export class WatchStreams {
 interface WatchStreamOptions extends WatchStreamsOptions {
   readonly request: FastifyRequest;
   readonly session: ReturnType<Asking['afterOf']>;
-  /** Those that every answer has. */
+  /** The headers that every response has. */
   readonly headers: OutgoingHttpHeaders;
   readonly onEnd: () => void;
 }
@@ -133,7 +136,7 @@ class WatchStream implements RequestOwner {
     this.#handle = this.#options.asking.requests.open(this, request, callerOf(this.#options.request.raw));
   }
 
-  /** The caller is gone. */
+  /** Called when the client has disconnected. */
   close(): void {
     if (this.#handle !== null) this.#options.asking.requests.cancel(this.#handle);
     this.end();
@@ -165,7 +168,7 @@ class WatchStream implements RequestOwner {
     const { region, countError, request, headers } = this.#options;
     const { code, status } = error.problem;
     const target = this.#target;
-    // An event source sends its cursor by itself, and cannot be told to leave it out.
+    // An `EventSource` resends its cursor automatically and cannot be told to omit it, so restart from the full state.
     if (code === 'CURSOR_INVALID' && request.headers['last-event-id'] !== undefined && target?.cursor) {
       this.begin({ ...target, cursor: '' });
       return;
@@ -189,7 +192,7 @@ class WatchStream implements RequestOwner {
 
   #write(text: string | Buffer): void {
     if (this.#response.writableLength > this.#options.limits.unreadBytesMax) {
-      // It does not read; ending politely would queue still more.
+      // The client is not reading, and a graceful close would queue even more data.
       this.#options.countError('SLOW_CONSUMER');
       this.#response.destroy();
       this.end();

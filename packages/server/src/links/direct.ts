@@ -3,7 +3,7 @@ import { DirectLink } from '@skerry/link-direct';
 import { cryptoRandom } from '../random.ts';
 import type { MakeLink } from './node-link.ts';
 
-/** A link over WebSockets, which are taken at the peer listener. */
+/** Creates a link between regions over WebSockets, which the peer listener accepts. */
 export const makeDirectLink: MakeLink = (config, events, log, certificates) => {
   const link = new DirectLink({
     cluster: config.cluster,

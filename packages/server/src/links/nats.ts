@@ -3,7 +3,7 @@ import { NatsLink, readCredentials } from '@skerry/link-nats';
 import { ConfigError, type ServerConfig } from '../config.ts';
 import type { MakeLink } from './node-link.ts';
 
-/** Throws {@link ConfigError} if the credentials file is unusable, so that the mistake stops the start. */
+/** Throws {@link ConfigError} if the credentials file is unusable, so that the node fails at startup. */
 export function checkNatsCredentials({ natsCredentialsFile }: ServerConfig): void {
   try {
     if (natsCredentialsFile !== null) readCredentials(natsCredentialsFile);
@@ -12,7 +12,7 @@ export function checkNatsCredentials({ natsCredentialsFile }: ServerConfig): voi
   }
 }
 
-/** A link over NATS, which is dialled: nobody connects here. */
+/** Creates a link between regions over NATS. It dials the NATS servers and accepts no inbound connections. */
 export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
   const link = new NatsLink({
     cluster: config.cluster,

@@ -11,22 +11,22 @@ export interface NatsStatus {
   readonly connected: boolean;
 }
 
-/** One link as the server needs it, of whichever kind. */
+/** The server's interface to the link between regions, whether direct or over NATS. */
 export interface NodeLink {
   readonly link: RegionLink;
-  /** Takes connections of other regions at the peer listener; null: they do not come there. */
+  /** Accepts connections from other regions at the peer listener. Null if the link has no inbound connections. */
   readonly upgrade: Upgrade | null;
-  /** Connections refused to others, by code. */
+  /** The number of refused connections, by error code. */
   readonly refusals: () => ReadonlyMap<string, number>;
   /** Makes the connected nodes of a region log `detail`, if this kind of link can. */
   readonly reportRejection: (region: RegionId, detail: string) => void;
-  /** Which node of a region frames go to; null: it cannot be said. */
+  /** The node of `region` to which frames are sent, or null if it is unknown. */
   readonly via: (region: RegionId) => string | null;
   /** Absent if the link does not use NATS. */
   readonly nats?: () => NatsStatus;
   /** Why the link does not work fully; null if no cause is known. */
   readonly error: () => string | null;
-  /** Ends it without a word, as a crash would. */
+  /** Closes the link without notifying other regions, as a crash would. */
   readonly terminate: () => void;
 }
 
@@ -34,6 +34,6 @@ export type MakeLink = (
   config: ServerConfig,
   events: LinkEvents,
   log: Logger,
-  /** null: this node speaks no TLS. */
+  /** Null if this node does not use TLS. */
   certificates: LiveCertificates | null,
 ) => NodeLink;

@@ -31,12 +31,12 @@ interface Remote {
 }
 
 /**
- * Keeps the traffic of 0.1 and 0.2 regions from the replica, on every kind of link.
+ * Keeps the traffic of 0.1 and 0.2 regions from reaching the replica, on every kind of link.
  *
- * The link handshakes of all releases are identical, so the releases can be told apart only by their frames. Every partition leader
- * announces its region once a second, on the same route as its heartbeats. The gate holds a region's traffic until it shows a release of
- * 0.3 or later, and rejects a region that keeps sending heartbeats without that. Silence alone never leads to a rejection, and one such
- * frame lifts it, so the connection stays open.
+ * The link handshakes of all releases are identical, so only their frames distinguish them. Every partition leader
+ * announces its region once a second, on the same route as its heartbeats. The gate holds a region's traffic until a
+ * frame shows a release of 0.3 or later, and rejects a region that keeps sending heartbeats without such a frame.
+ * Silence never causes a rejection. One such frame lifts a rejection, so the connection stays open.
  */
 export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy'> {
   readonly #events: LinkEvents;
@@ -52,7 +52,8 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
     const remote = this.#remote(from);
     const kind = kindOf(frame);
     if (kind === 'supported') {
-      // An announcement comes before the held frames, because the replica may reject the region for its cluster version.
+      // Deliver the announcement before the held frames, because the replica may reject the region for its cluster
+      // version.
       this.#events.receive(from, frame);
       return this.#accept(from, remote);
     }
@@ -71,7 +72,10 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
     else hold(remote, batch.bytes.length, () => this.#events.entries(batch));
   }
 
-  /** Takes the messages of a peer. Only one node of this region receives an announcement directly, and the others get it relayed. */
+  /**
+   * Inspects a peer's messages for relayed announcements. Only one node of this region receives an announcement
+   * directly.
+   */
   overhear(messages: readonly PeerMessage[]): void {
     for (const message of messages) {
       if (message.kind === 'relay' && kindOf(message.frame) === 'supported')
@@ -141,9 +145,9 @@ function takeHeld(remote: Remote): Remote['held'] {
 }
 
 /*
- * A frame of link protocol 5 starts with that number, two bytes of the partition and one byte for the kind of message. Up to 0.3, an
- * announcement is a pull of the log with origin 1, from the number of features. Only these bytes are read here, because the replica
- * decodes every frame anyway.
+ * A frame of link protocol 5 starts with that number, two bytes for the partition and one byte for the kind of message.
+ * Up to 0.3, an announcement is encoded as a log pull with origin 1, whose `from` is the number of features. Only these
+ * bytes are read here, because the replica decodes every frame anyway.
  */
 const frameVersion = 5;
 const headerBytes = 4;

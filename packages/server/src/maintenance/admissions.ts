@@ -11,7 +11,7 @@ const changeTimeoutMs = 5_000;
 const forgetAfterMs = 5_000;
 const candidatesMax = 64;
 
-/** The feature word with which a node without data asks to become a member. */
+/** The handshake feature with which a node without data requests membership. */
 export function autoJoinWord(peerUrl: string): string {
   return wordPrefix + Buffer.from(peerUrl).toString('base64url');
 }
@@ -25,10 +25,10 @@ interface Candidate {
 export interface AdmissionsOptions {
   readonly requests: Pick<OpenRequests, 'ask'>;
   readonly log: Logger;
-  /** Null while this node must not change the members. */
+  /** Returns null while this node must not change the membership. */
   readonly view: () => RegionView | null;
   readonly directory: () => readonly DirectoryEntry[];
-  /** The data directory that the connection to `node` belongs to; null without a connection. */
+  /** The incarnation (data directory ID) of the connected `node`, or null if it is not connected. */
   readonly connectedAs: (node: NodeId) => ReplicaId | null;
 }
 
@@ -47,7 +47,7 @@ export class Admissions {
     this.#options = options;
   }
 
-  /** A peer has proven its name in a handshake. */
+  /** Called when a peer has proven its name in a handshake. Records it as a candidate if it requests membership. */
   met({ node, replica }: { readonly node: NodeId; readonly replica: ReplicaId }, features: ReadonlySet<string>): void {
     this.#candidates.delete(node);
     const word = [...features].find((feature) => feature.startsWith(wordPrefix));
@@ -75,7 +75,7 @@ export class Admissions {
     }
   }
 
-  /** True if nothing more is to be done for this candidate. */
+  /** Returns true if the candidate needs no further attempt. */
   async #admit(node: NodeId, { replica, peerUrl, seenAtMs }: Candidate): Promise<boolean> {
     const { requests, log, directory, connectedAs } = this.#options;
     const connected = connectedAs(node);

@@ -12,11 +12,11 @@ import { formatPresence, readPresence, type Presence } from './presence.ts';
 import { awaitedPromotions, hasEveryQuorum, missingLinks, quorumsHeld, type RegionView } from './rules.ts';
 
 const pollMs = 100;
-/** Time for nodes that were signaled together to learn that of each other. */
+/** The time for nodes that were signaled together to learn that the others are stopping too. */
 const announceMs = 250;
 /** How long a restarted node waits for a quorum before it reports ready for local reads only. */
 const quorumPatienceMs = 10_000;
-/** Holds {@link fingerprintOf} the last start that caught up with the region. */
+/** Stores the {@link fingerprintOf} the settings with which the node last caught up with the region. */
 const provenKey = 'server/proven-settings';
 
 export interface MaintenanceSources {
@@ -28,14 +28,20 @@ export interface MaintenanceSources {
   readonly isRemoved: () => boolean;
 }
 
-/** What a node does so that an orchestrator can restart, add and replace nodes without knowing about quorums. */
+/**
+ * Provides rolling readiness, safe shutdown and automatic joins, so that an orchestrator can restart, add and replace
+ * nodes without knowing about quorums.
+ */
 export class Maintenance {
   readonly #parts: NodeServerParts;
   readonly #sources: MaintenanceSources;
   readonly #node: NodeId;
   readonly #admissions: Admissions | null;
   #phase: Presence['phase'] = 'serving';
-  /** Why `/readyz?mode=rolling` fails. It stays null once it is null, so that losing the quorum keeps local reads reachable. */
+  /**
+   * Why `/readyz?mode=rolling` fails. Once null, it stays null, so that local reads remain reachable if the quorum is
+   * lost later.
+   */
   #unready: string | null = 'the node is catching up with the region';
   #isTracking = false;
   #isStopped = false;
@@ -64,7 +70,7 @@ export class Maintenance {
     this.#admissions?.met(hello, features);
   }
 
-  /** Call it when a connection or the member list has changed. */
+  /** Sends this node's presence to its peers. Call it when a connection or the member list has changed. */
   announce(): void {
     this.#sources.mesh()?.setNote(formatPresence({ phase: this.#phase, links: this.#peers().size }));
   }
@@ -112,7 +118,10 @@ export class Maintenance {
     return quorumsHeld(this.#view());
   }
 
-  /** Only nodes that use the result pay for the consistent read. */
+  /**
+   * Starts tracking rolling readiness. This happens on demand, so that only nodes that use the result pay for the
+   * consistent read.
+   */
   #track(): void {
     if (this.#isTracking || this.#phase === 'stopping') return;
     this.#isTracking = true;
@@ -175,7 +184,7 @@ function problemOf(view: RegionView, isCaughtUp: boolean): string | null {
   return promotions.length === 0 ? null : `the node does not vote in these partitions yet: ${promotions.join(', ')}`;
 }
 
-/** Covers what decides whether the node can talk to its peers. */
+/** Hashes the version and settings that determine whether the node can communicate with its peers. */
 function fingerprintOf({ config, version, certificates }: NodeServerParts): Buffer {
   const { peers, advertisePeerUrl, peerPort, peerLimits, timing } = config;
   const parts = [version, peers, advertisePeerUrl, peerPort, peerLimits, timing, certificates?.current.ca];

@@ -1,4 +1,6 @@
-/** What a node tells its peers so that they can decide whether they are ready, and whether they may stop. */
+/**
+ * The state that a node reports to its peers, so that they can decide whether they are ready and whether they may stop.
+ */
 export interface Presence {
   /** A `starting` node is connected, but may still lack entries that a commit would have to wait for. */
   readonly phase: 'starting' | 'serving' | 'stopping';
@@ -11,7 +13,7 @@ export function formatPresence({ phase, links }: Presence): string {
   return `${phase} ${links}`;
 }
 
-/** Null for any other note. */
+/** Returns null if the note is not a presence. */
 export function readPresence(note: string): Presence | null {
   const [, phase, links] = /^(starting|serving|stopping) (\d{1,4})$/.exec(note) ?? [];
   return phase === undefined ? null : { phase: phase as Presence['phase'], links: Number(links) };

@@ -10,12 +10,12 @@ type PartitionStatus = Pick<
 /** One node's view of its region. */
 export interface RegionView {
   readonly node: NodeId;
-  /** Including this node. */
+  /** All members, including this node. */
   readonly members: readonly NodeId[];
-  /** The connected members. Null: the member has not reported its presence yet. */
+  /** The connected members. The value is null if the member has not reported its presence yet. */
   readonly peers: ReadonlyMap<NodeId, Presence | null>;
   readonly partitions: readonly PartitionStatus[];
-  /** The setting; 0 means every member. */
+  /** The `replication` setting. Zero means a replica on every member. */
   readonly replication: number;
 }
 

@@ -7,7 +7,7 @@ import { greet, type Meeting, type PeerContext } from './greeting.ts';
 import type { PeerRefusal } from './handshake.ts';
 
 export interface BootstrapCheckOptions extends Omit<PeerContext, 'features'> {
-  /** Announced together with {@link BootstrapCheck.word}. */
+  /** The handshake features to announce in addition to {@link BootstrapCheck.word}. */
   readonly features: readonly string[];
   /** The other voters of the new region. Each must admit this node. */
   readonly voters: readonly Contact[];
@@ -26,26 +26,33 @@ export interface Contact {
 export interface BootstrapCheckEvents {
   /** Every voter has admitted this node, so either the region is new or this node was never in it. */
   agreed(): void;
-  /** The voters that are still missing after a while, each with its reason. Called again whenever they change. */
+  /**
+   * Reports the voters that have not admitted this node after `patienceMs`, each with its reason. Called again whenever
+   * they change.
+   */
   waits(whom: readonly string[]): void;
-  /** `by` knows this node with another data directory. */
+  /** The peer `by` knows this node with a different data directory. */
   lost(by: string): void;
-  /** `by` is in an existing region of which this node is not a member. */
+  /** The peer `by` is in an existing region of which this node is not a member. */
   unknown(by: string): void;
 }
 
-/** Why a voter is still missing; null: it has admitted this node. */
+/** Why a voter has not admitted this node yet, or null if it has. */
 type Word = null | 'has not been reached yet' | 'has also lost its data' | `rejects the connection (${string})`;
 
-/** Nodes that are started together should not log that they wait for each other. */
+/**
+ * The delay before missing voters are reported, so that nodes that start together do not log that they wait for each
+ * other.
+ */
 const patienceMs = 3_000;
 /** After this many of the longest redial delays, every member that knows this node has dialed it. */
 const listenPauses = 2;
 
 /**
- * Runs before a node with an empty data directory takes part. The directory is empty either because the region is new or because a
- * disk was lost. Two of three nodes with lost disks would elect each other and form an empty region. Only peers can tell the difference,
- * because they remember each node's directory, so the node neither votes nor serves until every other voter has admitted it.
+ * Runs before a node with an empty data directory participates in Raft. The directory is empty either because the
+ * region is new or because a disk was lost. If two of three nodes lost their disks, they would elect a leader and form
+ * an empty region. Only peers can distinguish the two cases, because they remember each node's directory, so the node
+ * neither votes nor serves until every other voter has admitted it.
  */
 export class BootstrapCheck {
   readonly #options: BootstrapCheckOptions;
@@ -53,7 +60,7 @@ export class BootstrapCheck {
   readonly #words: Map<NodeId, Word>;
   readonly #dialers: Map<NodeId, Dialer>;
   readonly #sockets = new Set<WebSocket>();
-  /** Members of a region that were let in once, and learned whether they know this node. */
+  /** Active members that have been admitted once, which let them check whether they know this node. */
   readonly #met = new Set<NodeId>();
   readonly #listening: NodeJS.Timeout;
   readonly #patience: NodeJS.Timeout;
@@ -89,7 +96,7 @@ export class BootstrapCheck {
     return this.#state === 'lost' ? emptyWords.waits : emptyWords.new;
   }
 
-  /** Takes an incoming connection. */
+  /** Accepts an incoming connection. */
   accept(socket: WebSocket, features: PeerFeatures): void {
     void this.#meet(socket, { features });
   }
@@ -109,7 +116,7 @@ export class BootstrapCheck {
     this.#dialers.clear();
   }
 
-  /** True if the other side need not be dialled again. */
+  /** Runs the handshake. Resolves to true if the peer need not be dialed again. */
   async #meet(socket: WebSocket, meeting: Meeting): Promise<boolean> {
     if (this.#state === 'over') {
       socket.on('error', () => {}).terminate();

@@ -1,8 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 
 /**
- * A header of the WebSocket upgrade, in the request and in the response. It lists, separated by commas, what its sender supports beyond
- * the protocol version. Every version since 0.2 sends it. Version 0.1 has the same protocol version, and does not send it.
+ * A header of the WebSocket upgrade request and response. It is a comma-separated list of the features that its sender
+ * supports beyond the protocol version. Every version since 0.2 sends it. Version 0.1 has the same protocol version,
+ * and does not send it.
  */
 export const featuresHeader = 'Skerry-Features';
 
@@ -20,10 +21,10 @@ export function readFeatures(headers: IncomingHttpHeaders): PeerFeatures {
   return new Set(names.map((name) => name.trim()).filter((name) => name !== ''));
 }
 
-/** In `Skerry-Features` of a node that holds nothing yet. */
+/** The features that a node with an empty data directory announces in `Skerry-Features`. */
 export const emptyWords = {
-  /** It asks whether it may make a region with the others. */
+  /** The node is checking whether it may create a region with the other voters. */
   new: 'folder-new',
-  /** It was known with another folder, or waits to be given the data of a region that exists. */
+  /** The node has lost its data directory, or is waiting to receive the data of an existing region. */
   waits: 'folder-waits',
 } as const;

@@ -16,7 +16,7 @@ import { unsupportedVersion } from '../unsupported-version.ts';
 import type { PeerFeatures } from './features.ts';
 import { readHello, type PeerHello, type PeerRefusal } from './handshake.ts';
 
-/** What a node needs to connect to its peers. */
+/** The identity, settings and services that a node needs to connect to its peers. */
 export interface PeerContext {
   readonly own: PeerHello;
   /** The features that this node currently announces. */
@@ -28,16 +28,16 @@ export interface PeerContext {
   readonly log: Logger;
 }
 
-/** What is known about a socket before the handshake. */
+/** The information about a peer socket that is available before the handshake. */
 export interface Meeting {
-  /** What the other side announced in the WebSocket upgrade. */
+  /** The features that the peer announced in the WebSocket upgrade. */
   readonly features: PeerFeatures;
-  /** The node that this side meant to reach, and the timeout of this attempt. Absent: the other side dialed. */
+  /** The node that this side dialed, and the timeout of this attempt. Absent for an incoming connection. */
   readonly dialed?: { readonly node: NodeId; readonly timeoutMs: number };
 }
 
 interface GreetingOptions extends Meeting {
-  /** Decides on a valid hello; null admits the peer. */
+  /** Decides whether to admit a peer with a valid hello. Null admits it. */
   readonly check: (hello: PeerHello, features: ReadonlySet<string>) => Promise<PeerRefusal | null>;
   /** Fault injection: the peer gets no response at all. */
   readonly ignore?: (hello: PeerHello) => boolean;
@@ -58,8 +58,8 @@ const ready = '{"ready":true}';
 const helloBytesMax = 4_096;
 
 /**
- * The handshake on an open socket: hello, hello, ready, so that neither side sends messages before both have admitted the other.
- * On success the socket is paused, so that no frame is lost before the caller listens. On refusal it is closed.
+ * Runs the handshake on an open socket: hello, hello, ready. Neither side sends messages before both have admitted the
+ * other. On success the socket is paused, so that no frame is lost before the caller listens. On refusal it is closed.
  */
 export async function greet(
   socket: WebSocket,
@@ -73,7 +73,7 @@ export async function greet(
   const opening = new Opening(socket);
   const allowLargeFrames = limitFrames(socket, helloBytesMax);
   try {
-    // null: nothing is to be proven on this connection.
+    // Null if the connection requires no certificate.
     const proof = proofOfWebSocket(socket);
     if (proof !== null && 'problem' in proof)
       return refuse(socket, { code: 'WRONG_CERTIFICATE', detail: proof.problem });
@@ -121,12 +121,12 @@ function refuse(socket: WebSocket, refusal: PeerRefusal): PeerRefusal {
 
 type Frame = Greeted['early'][number];
 
-/** The frames of a handshake, one by one; the socket is paused except while one is waited for. */
+/** Reads the frames of a handshake one at a time. The socket is paused except while a frame is awaited. */
 class Opening {
   readonly #socket: WebSocket;
   /** Received and not yet read. */
   readonly frames: Frame[] = [];
-  /** Called when a frame or the end came. */
+  /** Called when a frame arrives or the socket closes. */
   #wake: (() => void) | null = null;
   #closed: PeerRefusal | null = null;
 
@@ -137,7 +137,7 @@ class Opening {
     socket.on('error', this.#onError);
   }
 
-  /** The next frame, which must be text; or why it is not there. */
+  /** Returns the next frame, which must be text, or the reason why none arrived. */
   async nextText(timeoutMs: number): Promise<string | PeerRefusal> {
     if (this.frames.length === 0 && this.#closed === null) await this.#wait(timeoutMs);
     const frame = this.frames.shift();
@@ -163,7 +163,7 @@ class Opening {
   }
 
   readonly #onMessage = (data: RawData, isBinary: boolean): void => {
-    // Pausing stops the socket, not the frames of the chunk that was read with this one.
+    // Pausing the socket does not stop the remaining frames of the chunk that was already read.
     this.#socket.pause();
     this.frames.push({ data, isBinary });
     this.#wake?.();
@@ -180,7 +180,7 @@ class Opening {
   };
 }
 
-/** Why the other side closed instead of greeting. */
+/** Converts the peer's close code and reason during the handshake to a refusal. */
 function readRefusal(code: number, reason: string): PeerRefusal {
   const at = reason.indexOf(': ');
   if (code !== nodeCloseCode || at < 1) return { code: 'TIMEOUT', detail: `the connection closed (${code})` };

@@ -1,19 +1,22 @@
 import { isName, type NodeId, type RegionId, replicaId, replicaIdMax, type ReplicaId } from '@skerry/base';
 import { z } from 'zod';
 
-/** Both sides must have the same one. Formats grow by tagged fields and the cluster version instead. */
+/** Both sides must have the same version, so formats evolve through tagged fields and the cluster version instead. */
 export const peerProtocolVersion = 7;
 
-/** What the first frame of each side says, as JSON text; every later frame is binary. */
+/** The first frame that each side sends, as JSON text. Frames after the handshake are binary. */
 export interface PeerHello {
   readonly peerProtocolVersion: number;
   readonly cluster: string;
   readonly region: RegionId;
   readonly node: NodeId;
-  /** The incarnation: one life of one data folder. */
+  /** The node's incarnation: the random ID of its data directory, which changes if the directory is recreated. */
   readonly replica: ReplicaId;
   readonly partitionCount: number;
-  /** Drawn at every start. A node that comes with another one has been restarted, so older connections to it are dead. */
+  /**
+   * A random ID chosen at every start. A new value means that the node has restarted, so older connections to it are
+   * dead.
+   */
   readonly process: string;
 }
 
@@ -24,10 +27,10 @@ export type PeerRefusalCode =
   | 'WRONG_REGION'
   | 'WRONG_NODE'
   | 'WRONG_PARTITION_COUNT'
-  /** It has not proven to be the node that it says it is. */
+  /** The peer's certificate does not prove the name that it claims. */
   | 'WRONG_CERTIFICATE'
   | 'WRONG_INCARNATION'
-  /** Of a node that holds nothing and would make a region: there is one, without it. */
+  /** A node without data wants to create the region, but the region already exists and the node is not a member. */
   | 'NOT_A_MEMBER'
   | 'DUPLICATE'
   | 'TIMEOUT'
@@ -36,13 +39,16 @@ export type PeerRefusalCode =
 export interface PeerRefusal {
   readonly code: PeerRefusalCode;
   readonly detail: string;
-  /** The name that the refused node gave, where the detail does not contain it. */
+  /** The name that the refused node claimed, if the detail does not contain it. */
   readonly node?: NodeId;
-  /** The other side refused this one. */
+  /** Set if the peer refused this node, rather than the reverse. */
   readonly isTheirs?: true;
 }
 
-/** Unknown fields are skipped. Version 0.3 rejects them, so fields that it must get go into the features header. */
+/**
+ * Unknown fields are skipped. Version 0.3 rejects them, so new information for a node of 0.3 must go into the features
+ * header.
+ */
 const helloSchema = z.object({
   peerProtocolVersion: z.int(),
   cluster: z.string(),
@@ -53,10 +59,12 @@ const helloSchema = z.object({
   process: z.string().regex(/^[0-9a-f]{16}$/),
 });
 
-/** Of a hello whose other fields are those of another version. */
+/** Reads only the protocol version, because the other fields may differ between versions. */
 const versionSchema = z.object({ peerProtocolVersion: z.int() });
 
-/** The other side's hello, or why it is refused; what only the caller knows (who was dialled, incarnations) is left to it. */
+/**
+ * Parses and validates the peer's hello, or returns the refusal. The caller checks the dialed name and the incarnation.
+ */
 export function readHello(text: string, own: PeerHello): PeerHello | PeerRefusal {
   let json: unknown;
   try {

@@ -6,9 +6,9 @@ const prefix = 'server/peer-incarnation/';
 const prefixEnd = 'server/peer-incarnation0';
 
 /**
- * Which incarnation each peer has. The first one met is trusted and remembered on disk; a node that comes back under
- * its name with another data folder has forgotten votes and acknowledged entries, and is refused until the operator has
- * replaced the member, which the directory or the peer's handshake shows.
+ * Tracks the incarnation (data directory ID) of each peer. The first one seen is trusted and stored on disk. A node
+ * that returns with a different data directory has lost its votes and acknowledged entries. It is refused until the
+ * member directory or its handshake shows that the operator has replaced the member.
  */
 export class Incarnations {
   readonly #storage: Pick<Storage, 'scan' | 'submit'>;
@@ -26,22 +26,26 @@ export class Incarnations {
     return this.#known.get(node) ?? null;
   }
 
-  /** True if `node` may come as `replica`; resolves once that is on disk. Rejects when storage failed. */
+  /**
+   * Resolves to true if `node` may connect with the incarnation `replica`, once that is on disk. Rejects if storage
+   * fails.
+   */
   async admit(node: NodeId, replica: ReplicaId, isReplacement: () => boolean = () => false): Promise<boolean> {
     const known = this.#known.get(node);
     if (known === replica) return true;
     if (known !== undefined && !isReplacement()) return false;
     await this.#remember(node, replica);
-    // Meanwhile the directory may have said otherwise.
+    // The member directory may have changed the incarnation during the write.
     return this.#known.get(node) === replica;
   }
 
-  /** Takes over what the members' directory says of incarnations. Rejects when storage failed. */
+  /** Adopts the incarnations in the member directory. Rejects if storage fails. */
   async learn(entries: readonly DirectoryEntry[]): Promise<void> {
     const directory = new Map(entries.map((entry) => [entry.node, entry]));
     const saved: Promise<void>[] = [];
     for (const [node, entry] of directory) {
-      // null: some group still counts on a member that nobody can name. Whoever is known stays, and nobody else comes.
+      // With a null `replica`, a Raft group still counts on a member whose incarnation is unknown. Keep the stored
+      // incarnation, so that no other one is admitted.
       if (entry.replica !== null) saved.push(this.#remember(node, entry.replica));
     }
     for (const node of this.#directory.keys()) {

@@ -1,22 +1,29 @@
 import { encodePeerFrame, Pace, type Flow, type PeerMessage } from '@skerry/replica';
 
-/** A frame with more is told message by message, so that others need not wait for all of it. */
+/** A larger batch is split into one frame per message, so that urgent messages need not wait for all of it. */
 const frameBytes = 64 * 1_024;
-/** How much goes out before the other side is asked how far it is. */
+/** The number of bytes sent between two requests for an acknowledgment. */
 const askEveryBytes = 64 * 1_024;
-/** Far below an election timeout: so long a heartbeat may wait behind what is in front of the line. */
+/**
+ * The longest that a heartbeat should wait behind data that is already in the socket. This is far below an election
+ * timeout.
+ */
 const queueMs = 40;
 
+/** The connection on which {@link Lanes} sends. */
 export interface Way {
   readonly write: (frame: Uint8Array) => void;
-  /** The other side answers with the same text once it has read all that was written before: see {@link Lanes.answered}. */
+  /**
+   * Requests an acknowledgment. The peer echoes `text` once it has read all earlier data. See {@link Lanes.answered}.
+   */
   readonly ask: (text: string) => void;
 }
 
 /**
- * Two lanes to a peer. A leader may have 16 MiB of entries on the way for one partition; on a line of 100 Mbit/s that takes
- * 1.3 s, and followers of the other partitions, whose heartbeats stood behind it, would elect new leaders. So what keeps
- * leaders in office goes ahead of all that is still here, and no more is put on the line than that holds.
+ * The send queue for one peer, with two priorities. A leader may have 16 MiB of entries in flight for one partition,
+ * which takes 1.3 s at 100 Mbit/s. If heartbeats of other partitions waited behind that, their followers would elect
+ * new leaders. Urgent messages therefore bypass the queue, and a congestion window limits how much of the rest is
+ * written to the socket.
  */
 export class Lanes {
   readonly #way: Way;
@@ -24,7 +31,7 @@ export class Lanes {
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #asked = 0;
-  /** Written since it was last asked. */
+  /** The bytes written since the last request for an acknowledgment. */
   #unaskedBytes = 0;
 
   constructor(way: Way) {
@@ -76,13 +83,16 @@ function framesOf(messages: readonly PeerMessage[]): readonly Uint8Array[] {
   return messages.map((message) => encodePeerFrame([message]));
 }
 
-/** Seen without encoding it, which would copy it once more. */
+/** Checks the size without encoding the message, which would copy it again. */
 function hasLargeEntry(message: PeerMessage): boolean {
   if (message.kind !== 'raft' || message.message.kind !== 'append') return false;
   return message.message.entries.some(({ data }) => data.length > frameBytes);
 }
 
-/** Small, and right whatever it overtakes. A `commit` is not: it says nothing to who has not got the entry. */
+/**
+ * True for small Raft messages that are safe to send ahead of others. A `commit` is not, because it is useless to a
+ * follower that lacks the entry.
+ */
 export function isUrgent(message: PeerMessage): boolean {
   if (message.kind !== 'raft') return false;
   switch (message.message.kind) {

@@ -6,11 +6,11 @@ import type { PeerLimits } from '../limits.ts';
 import type { Greeted } from './greeting.ts';
 import { isUrgent, Lanes } from './lanes.ts';
 
-/** A third of the patience of the other side, at 2 Mbit/s. */
+/** The fragment size of large messages. At 2 Mbit/s, one fragment takes a third of the default `deadMs`. */
 const pieceBytes = 256 * 1_024;
 const notePrefix = 'note:';
 
-/** One object counts for all links of a mesh. */
+/** All links of a mesh share one set of counters. */
 export interface PeerCounters {
   messagesDropped: number;
   bytesSent: number;
@@ -30,7 +30,7 @@ interface PeerLinkOptions {
 export class PeerLink {
   readonly node: NodeId;
   readonly replica: ReplicaId;
-  /** Of the other side. */
+  /** The random ID that the peer's process chose at startup. See `PeerHello.process`. */
   readonly process: string;
   readonly release: Release;
   readonly dialledHere: boolean;
@@ -74,10 +74,10 @@ export class PeerLink {
       this.#lanes.answered(data.toString());
     });
     socket.on('close', (code, reason) => {
-      // A refusal comes from a process that lives on.
+      // A refusal does not count as a reset, because the peer's process is still running.
       this.#end(!this.isCut && (code !== nodeCloseCode || reason.toString().startsWith('STOPPING')));
     });
-    // What came was no WebSocket frame, or one beyond the limit.
+    // The peer sent an invalid or oversized WebSocket frame.
     socket.on('error', () => this.terminate());
   }
 
@@ -85,7 +85,7 @@ export class PeerLink {
     return this.#keepalive.isMuted;
   }
 
-  /** Fault injection: nothing passes either way and the socket stays open, as with a broken cable. */
+  /** Fault injection: drops all traffic in both directions and keeps the socket open, like a broken cable. */
   cut(): void {
     this.#keepalive.isMuted = true;
   }

@@ -8,11 +8,11 @@ import { featuresHeader, formatFeatures, readFeatures, type PeerFeatures } from 
 
 export interface PeerListener {
   readonly port: number;
-  /** Takes no more connections; those there are, the mesh and the link close. */
+  /** Stops accepting connections. The mesh and the region link close the existing ones. */
   readonly close: () => void;
 }
 
-/** Takes the sockets of nodes of this region that dialled in, with what each understands. */
+/** Accepts incoming connections from nodes of this region, with the features that each announced. */
 export interface Greeter {
   accept(socket: WebSocket, features: PeerFeatures): void;
 }
@@ -20,16 +20,17 @@ export interface Greeter {
 export type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
 
 /**
- * Listens for the nodes of this region and, under the path of links, for those of others. Connections are dropped until
- * `greeter` and `link` are there, for the port must be known before they are made. `link` null: nobody links here.
+ * Listens for the nodes of this region and, at `linkPath`, for the nodes of other regions. The port must be known
+ * before the `greeter` and `link` are created, so connections are dropped while those return null. `link` always
+ * returns null if regions do not connect directly.
  */
 export async function listenForPeers(options: {
   readonly host: string;
   readonly port: number;
   readonly limits: PeerLimits;
-  /** Default: connections are plain, and nobody proves who it is. */
+  /** By default, connections are unencrypted and peers are not authenticated. */
   readonly certificates?: LiveCertificates | null;
-  /** What this node understands, at the moment. */
+  /** The features that this node currently announces. */
   readonly features: () => readonly string[];
   readonly greeter: () => Greeter | null;
   readonly link: () => Upgrade | null;
@@ -49,12 +50,13 @@ export async function listenForPeers(options: {
         .writeHead(426, { 'content-type': 'text/plain' })
         .end('this is the peer port, which accepts only WebSocket connections from other nodes\n');
     },
-    // Whoever shows none, or a wrong one, is refused in the handshake, so that both sides learn why.
+    // A missing or wrong certificate is refused in the peer handshake rather than in TLS, so that both sides learn the
+    // reason.
     certificates === null ? null : { certificates, callers: 'asked' },
   );
   server.on('upgrade', (request, socket, head) => {
     socket.on('error', () => socket.destroy());
-    // Only browsers say where a page is from, and no page is a node.
+    // Only browsers send `Origin`, and a browser is never a peer.
     if (request.headers.origin !== undefined) {
       socket.end('HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n');
       return;

@@ -29,7 +29,7 @@ async function connect(a: TestNode, b: TestNode): Promise<void> {
 const dial = ({ url }: TestNode): WebSocket =>
   new WebSocket(url, { headers: { [featuresHeader]: handshakeWords.join() } });
 
-/** Says hello to `to` as `hello`, by hand; resolves to the reason of the close, or to null once it is answered. */
+/** Sends `hello` to `to` over a raw socket. Resolves to the close reason, or to null if the node responds. */
 async function sayHello(to: TestNode, hello: PeerHello): Promise<string | null> {
   const socket = dial(to);
   await once(socket, 'open');
@@ -57,7 +57,7 @@ describe('one active connection per peer', () => {
       'the same link',
       () => a.mesh.describe(b.node)?.dialledHere === true && b.mesh.describe(a.node)?.dialledHere === false,
     );
-    // No crash is reported on the way, since none happened.
+    // No reset is reported, because neither node crashed.
     expect([...a.events, ...b.events].filter((event) => event.endsWith('reset'))).toEqual([]);
   });
 
@@ -282,7 +282,7 @@ describe('faults', () => {
   test('what a peer does not take is dropped, not queued', async () => {
     const [a, b] = [await start('a', { limits: { unsentBytesMax: 1 } }), await start('b')];
     await connect(a, b);
-    // All in one turn, and more than the system's buffers take.
+    // Send more than the kernel's buffers hold, all in one turn.
     const large: PeerMessage = {
       kind: 'forward',
       partition: partitionId(0),

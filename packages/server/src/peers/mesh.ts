@@ -14,7 +14,7 @@ export interface PeerEvents {
   peerUp(node: NodeId, features: ReadonlySet<string>): void;
   peerDown(node: NodeId, reset: boolean): void;
   receive(from: NodeId, messages: readonly PeerMessage[]): void;
-  /** `by` rejects this node, because it knows it with another data directory. */
+  /** The peer `by` rejected this node, because it knows this node with a different data directory. */
   stranger(by: NodeId): void;
   /** A peer has proven its name, and may still be rejected for its data directory. */
   met?(hello: PeerHello, features: ReadonlySet<string>): void;
@@ -39,8 +39,9 @@ export interface PeerMeshOptions extends PeerContext {
 const probeMs = 500;
 
 /**
- * The connections to the other nodes of the region, at most one per node. Both sides dial when they have none. Of two connections
- * between the same processes, both keep the one that the lower name dialed. A connection from a newer process always replaces.
+ * The connections to the other nodes of the region, at most one per node. Both sides dial when they have none. Of two
+ * connections between the same processes, both sides keep the one that the node with the lower name dialed. A
+ * connection from a restarted process always replaces the existing one.
  */
 export class PeerMesh {
   readonly #options: PeerMeshOptions;
@@ -48,7 +49,7 @@ export class PeerMesh {
   readonly #dialers = new Map<NodeId, Dialer>();
   readonly #contacts: ReadonlyMap<NodeId, string>;
   readonly #cut = new Set<NodeId>();
-  /** Ended links behind an injected cut, whose sockets stay open until it heals. */
+  /** Links that ended during an injected network partition. Their sockets stay open until it heals. */
   readonly #behindCut = new Set<PeerLink>();
   readonly #greeting = new Set<WebSocket>();
   #stopped = false;
@@ -100,12 +101,12 @@ export class PeerMesh {
     else link.send(messages);
   }
 
-  /** Takes an incoming connection. */
+  /** Accepts an incoming connection. */
   accept(socket: WebSocket, features: PeerFeatures): void {
     void this.#handshake(socket, { features });
   }
 
-  /** Sets the short text that every connected peer knows about this node. */
+  /** Sets the note, a short status text that is sent to every connected peer. */
   setNote(note: string): void {
     this.#note = note;
     for (const link of this.#links.values()) link.sendNote(note);
@@ -161,7 +162,7 @@ export class PeerMesh {
     return [...this.#cut];
   }
 
-  /** Counters and gauges, flat. */
+  /** The mesh's counters and gauges, by metric name. */
   metrics(): Record<string, number> {
     return {
       peer_links: this.#links.size,
@@ -257,7 +258,7 @@ export class PeerMesh {
         this.#noteRefusal(dialled, greeted);
         return false;
       }
-      // The cluster may have been finalized, or another connection made, while this one was greeting.
+      // The cluster may have been finalized, or another connection made, during this handshake.
       const refusal =
         this.#refusalOfRelease(greeted.hello.node, releaseOf(greeted.features)) ??
         this.#yieldsTo(this.#links.get(greeted.hello.node), greeted.hello, dialledHere);
@@ -312,14 +313,14 @@ export class PeerMesh {
     return { code: 'PROTOCOL_VERSION', detail, node };
   }
 
-  /** Null if a new connection may take the place of `existing`. */
+  /** Returns null if the new connection may replace `existing`, and a `DUPLICATE` refusal otherwise. */
   #yieldsTo(existing: PeerLink | undefined, hello: PeerHello, dialledHere: boolean): PeerRefusal | null {
     if (existing === undefined || existing.process !== hello.process) return null;
     // A side that dials again has abandoned its old connection.
     if (existing.dialledHere === dialledHere) return null;
     const lowerDialled = dialledHere === this.#options.own.node < hello.node;
     if (lowerDialled) return null;
-    // Either both dialled at once, or the other side has lost the connection and this one has not noticed.
+    // Either both sides dialed concurrently, or the peer has lost the connection and this node has not noticed.
     existing.probe(probeMs);
     return { code: 'DUPLICATE', detail: 'a connection already exists' };
   }

@@ -16,7 +16,7 @@ afterEach(async () => {
 type RaftMessage = Extract<PeerMessage, { kind: 'raft' }>['message'];
 const limits = { pingMs: 200, deadMs: 600 };
 
-/** Two nodes with a slow line between them. */
+/** Starts two nodes with a slow network link between them. */
 async function overSlowLine(mbitPerSecond = 5, unsentBytesMax = 64e6): Promise<[TestNode, TestNode, Line]> {
   const own = { limits: { ...limits, unsentBytesMax } };
   const [a, b] = [await startMeshNode('a', own), await startMeshNode('b', own)];
@@ -86,7 +86,7 @@ test('a heartbeat does not wait behind the megabytes of another partition', asyn
   const [a, b] = await overSlowLine(50);
   const chunk: PeerMessage = { ...large, commands: [new Uint8Array(250_000)] };
   const chunks = 30;
-  // 1.2 s of the line; before it is known what that holds, a little of it must have passed.
+  // This takes 1.2 s on the link. Some of it must arrive before the link's capacity is known.
   a.mesh.send(b.node, Array(chunks).fill(chunk));
   await until('some of it', () => b.received.length > 5);
   const beatMs = performance.now();

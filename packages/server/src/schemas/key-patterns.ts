@@ -8,7 +8,7 @@ const slash = '/'.charCodeAt(0);
 /** No pattern matches the system keys, or the keys of locks, elections and `getLastLog`. */
 const exemptPrefixes = [ownPrefix, 'skerry/lock/', 'skerry/election/', 'skerry/last-log/'];
 
-/** Why the text cannot be a pattern; null if it can. */
+/** Returns why the text is not a valid pattern, or null if it is valid. */
 export function patternProblem(pattern: string): string | null {
   if (!isWellFormed(pattern)) return 'contains a lone surrogate';
   if (utf8Length(pattern) > patternBytesMax) return `exceeds ${patternBytesMax} bytes`;
@@ -24,11 +24,11 @@ export function prefixesOf(patterns: readonly string[]): readonly string[] {
 class State<T> {
   /** The wildcard that leads here, which can consume more characters. */
   readonly wildcard: '*' | '**' | null;
-  /** By UTF-16 code unit. */
+  /** The transitions, by UTF-16 code unit. */
   readonly next = new Map<number, State<T>>();
   afterStar: State<T> | null = null;
   afterDoubleStar: State<T> | null = null;
-  /** Of the patterns that end here. */
+  /** The values of the patterns that end here. */
   readonly values: T[] = [];
   /** The last step of a match in which this state was entered. */
   step = 0;

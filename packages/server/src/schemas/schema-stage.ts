@@ -10,7 +10,7 @@ type ErrorAnswer = Extract<Answer, { kind: 'error' }>;
 export interface StageContext extends ValidationOptions {
   /** The initial partition of the request's first key. */
   readonly partition: number;
-  /** Sends a request of the node itself, which ends with the caller's. */
+  /** Sends a request with the node's own privileges. It is canceled when the caller's request ends. */
   readonly ask: (request: ClientRequest) => Promise<Answer>;
 }
 
@@ -34,7 +34,7 @@ export class SchemaStage {
     return operation.kind === 'validate' || valuesOf(operation).some(({ key }) => table.matching(key).length > 0);
   }
 
-  /** The response to the request, or null if it goes on to the replica. */
+  /** Returns the response to the request, or null if the request may proceed to the replica. */
   async check(request: ClientRequest, context: StageContext): Promise<Answer | null> {
     const { operation } = request;
     if (operation.kind === 'validate') return this.#validate(operation, context);
@@ -74,8 +74,9 @@ export class SchemaStage {
 }
 
 /**
- * An earlier attempt may have passed a node that did not know the schema (I8). Resolving its ticket either prevents it for good, or shows
- * that the log has its result, which the retry then receives. The refusal keeps the ticket if the outcome stays unknown.
+ * An earlier attempt may have passed a node that did not know the schema (I8). Resolving its ticket either prevents it
+ * permanently, or shows that the log has its result, which the retry then receives. The refusal keeps the ticket if the
+ * outcome stays unknown.
  */
 async function refusalOfRetry(
   { operation, timeoutMs }: ClientRequest,

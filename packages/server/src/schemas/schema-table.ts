@@ -45,7 +45,7 @@ export class SchemaTable {
     return [...this.#schemas.values()].sort(byName);
   }
 
-  /** Takes changes of the records under `schemaPrefix`. */
+  /** Applies changes of the records under `schemaPrefix`. */
   apply(changes: readonly RuleChange[]): void {
     for (const change of changes) {
       const schema = readSchema(change);

@@ -5,7 +5,7 @@ export interface Schema {
   readonly name: string;
   /** The patterns of the keys that it applies to. */
   readonly keys: readonly string[];
-  /** Null: the key's extension decides. */
+  /** If null, the key's extension determines the format. */
   readonly format: ValueFormat | null;
   /** The JSON Schema as it was written, in JSON or YAML. Null checks only the syntax. */
   readonly schema: string | null;
@@ -17,18 +17,18 @@ export interface Candidate {
   readonly key: string;
   readonly value: Uint8Array;
   readonly schemas: readonly Schema[];
-  /** True if any schema of the key is secret, also one that is not among `schemas`. */
+  /** True if any schema of the key is secret, even one that is not among `schemas`. */
   readonly secret: boolean;
 }
 
 export interface ValidationOptions {
-  /** Callers take turns, so that the slow values of one do not delay the others. Compared by identity. */
+  /** Callers are served round-robin, so that the slow values of one do not delay the others. Compared by identity. */
   readonly caller: unknown;
   /** Work that has not started is dropped if this returns false. */
   readonly isWanted: () => boolean;
 }
 
-/** The node could not run the validation now, which says nothing about the value. */
+/** The node could not run the validation at this time. The value may be valid or invalid. */
 export interface Unavailable {
   readonly kind: 'error';
   readonly code: 'OVERLOADED' | 'STOPPING';
@@ -42,7 +42,7 @@ export interface Validator {
     candidates: readonly Candidate[],
     options: ValidationOptions,
   ): Promise<{ readonly kind: 'done'; readonly violations: readonly (readonly Violation[])[] } | Unavailable>;
-  /** `problem` says why the text cannot be used as a JSON Schema, and is null if it can. */
+  /** `problem` explains why the text cannot be used as a JSON Schema, and is null if it can. */
   compile(
     text: string,
     options: ValidationOptions,

@@ -2,7 +2,10 @@ import type { Validation, Violation } from '@skerry/protocol';
 import type { SchemaTable } from './schema-table.ts';
 import type { Candidate, Schema, Unavailable, ValidationOptions, Validator } from './schema.ts';
 
-/** A value that is written, stored or only tried. With null, only the key's schemas are of interest. */
+/**
+ * A value to validate. `otherType` stands for a value that is not a register. With null, only the key's schemas are
+ * looked up.
+ */
 export interface KeyedValue {
   readonly key: string;
   readonly value: Uint8Array | 'otherType' | null;

@@ -83,7 +83,7 @@ export class Client {
       );
   }
 
-  /** Sends as many blocking requests as it takes to have `count` open. */
+  /** Sends blocking requests until `count` are open. */
   keepOpen(count: number): void {
     this.send(count - this.source.open.size);
   }

@@ -5,14 +5,14 @@ import { Origins } from '../origins.ts';
 import { OpenRequests } from '../requests.ts';
 import { silentLog } from './logs.ts';
 
-/** The HTTP face around a scripted replica, without a socket. */
+/** Runs the HTTP API against a scripted replica, without a socket. */
 export class FaceHarness {
   readonly asked: ClientRequest[] = [];
-  /** Requests that nobody waits for any more. */
+  /** The number of canceled requests. */
   cancelled = 0;
   /** Error codes that were counted. */
   readonly codes: string[] = [];
-  /** null: no answer ever. */
+  /** Produces the replica's response. Null leaves the request open. */
   reply: (request: ClientRequest) => Answer | null;
   seen: Seen = { version: 0, partitions: [] };
   readonly face: HttpApi;
@@ -52,7 +52,7 @@ export class FaceHarness {
     this.face.start();
   }
 
-  /** Answers what was asked at that place, and has had no answer yet. */
+  /** Responds to the open request at index `at` of `asked`. */
   answer(at: number, answer: Answer): void {
     this.#deliver([{ handle: this.#handles[at] ?? -1, answer }]);
   }

@@ -43,15 +43,15 @@ export type FakeEvent =
   | { readonly kind: 'storageFull'; readonly full: boolean }
   | { readonly kind: 'saveApplied' };
 
-/** A replica that writes down what it is told and answers as scripted. Ticks and flushes are counted, not written. */
+/** A replica that records its calls and responds as scripted. Ticks and flushes are only counted. */
 export class FakeReplica implements ReplicaLike {
   readonly events: FakeEvent[] = [];
   ticks = 0;
   rest = 0;
   flushes = 0;
-  /** Flushes after which work is left over. */
+  /** The number of flushes for which `isBehind` stays true. */
   flushesBehind = 0;
-  /** What a request is answered with in the same turn; null: nothing yet, see {@link answer}. */
+  /** Produces the response to a request in the same turn. Null defers it: see {@link answer}. */
   onRequest: (request: ClientRequest, handle: RequestHandle) => Answer | null = () => null;
   /** Thrown by the next call of any method. */
   failure: Error | null = null;
@@ -61,7 +61,7 @@ export class FakeReplica implements ReplicaLike {
   regionStatus: RegionStatus[] = [];
   conflicts: ReturnType<ReplicaLike['conflictCounts']> = [];
   applied: Seen = { version: 0, partitions: [] };
-  /** What a watch that is ready is answered with in the same turn; null: nothing. */
+  /** Produces the response to `watchReady` in the same turn, or null for none. */
   onWatchReady: (handle: RequestHandle) => Answer | null = () => null;
   #batches: Effects['batch'][] = [];
   #messages = new Map<NodeId, PeerMessage[]>();
@@ -73,7 +73,7 @@ export class FakeReplica implements ReplicaLike {
 
   request(handle: RequestHandle, request: ClientRequest): void {
     const { operation } = request;
-    // The node's own question for access rules, of which there are none.
+    // The node's own watch of the access rules, which are empty here.
     if (operation.kind === 'watch' && isOwnKey(operation.key)) {
       this.answer(handle, { kind: 'watch', events: [], cursor: '', reset: 'last' });
       return;
@@ -247,7 +247,7 @@ export class FakeReplica implements ReplicaLike {
     return this.numbers;
   }
 
-  // What the next flush brings.
+  // The following methods queue effects for the next flush.
 
   answer(handle: RequestHandle, answer: Answer): void {
     this.#answers.push({ handle, answer });

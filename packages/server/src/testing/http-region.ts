@@ -2,7 +2,7 @@ import { until } from './until.ts';
 import { bootstrapToken, SecureRegion } from './secure-region.ts';
 
 export interface CallOptions {
-  /** The node; the first one by default. */
+  /** The node to call. Defaults to the first one. */
   readonly at?: string;
   /** An object is sent as JSON. */
   readonly body?: object | string | undefined;

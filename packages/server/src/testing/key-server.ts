@@ -2,11 +2,11 @@ import type { RequestListener } from 'node:http';
 import { listen, makeServer, type ServerTls } from '@skerry/sockets';
 import { TestKey } from './test-issuers.ts';
 
-/** A provider on loopback that only publishes its keys. The test signs the tokens. */
+/** An identity provider on loopback that only publishes its keys. The test signs the tokens. */
 export class KeyServer {
   url = '';
   keys: readonly TestKey[] = [];
-  /** The requests for the keys. */
+  /** The number of requests for the keys. */
   fetches = 0;
   /** Responds to requests for the keys instead, if set. */
   misbehave: RequestListener | null = null;

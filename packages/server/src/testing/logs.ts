@@ -4,7 +4,7 @@ export function silentLog(): Logger {
   return pino({ level: 'silent' });
 }
 
-/** Collects its lines, as JSON. */
+/** A logger that appends its JSON lines to `lines`. */
 export function keptLog(lines: string[]): Logger {
   return pino({ level: 'info' }, { write: (line: string) => void lines.push(line) });
 }

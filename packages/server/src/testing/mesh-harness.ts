@@ -10,7 +10,7 @@ import { PeerMesh, type PeerMeshOptions } from '../peers/mesh.ts';
 import { silentLog } from './logs.ts';
 import { handshakeWords } from '@skerry/replica';
 
-/** Memory that is durable at once. */
+/** In-memory storage whose writes are durable immediately. */
 export function instantStorage(memory: MemoryStorage = new MemoryStorage()): Storage {
   return {
     get: (key) => memory.get(key),
@@ -29,7 +29,7 @@ export interface TestNode {
   readonly mesh: PeerMesh;
   readonly listener: PeerListener;
   readonly url: string;
-  /** `up b`, followed by the features that b knows, `down b reset`, … */
+  /** Events as text, such as `up b` followed by b's extra features, or `down b reset`. */
   readonly events: string[];
   readonly received: { from: NodeId; message: PeerMessage }[];
   /** Called when a peer is up. */
@@ -37,7 +37,7 @@ export interface TestNode {
   stop(): void;
 }
 
-/** A mesh that listens at a free port of loopback and dials nobody yet: see {@link introduce}. */
+/** Starts a mesh on a free loopback port. It dials no peer until {@link introduce} is called. */
 export async function startMeshNode(
   name: string,
   options: {
@@ -45,7 +45,7 @@ export async function startMeshNode(
     readonly limits?: Partial<PeerLimits>;
     readonly storage?: Storage;
     readonly seed?: number;
-    /** In addition to the words of this release. */
+    /** Handshake features to announce in addition to those of this release. */
     readonly features?: readonly string[];
     readonly log?: Logger;
     readonly certificates?: LiveCertificates | null;
@@ -113,7 +113,7 @@ export async function startMeshNode(
   return testNode;
 }
 
-/** `dialler` learns where `others` listen, and dials. */
+/** Gives `dialler` the addresses of `others`, which it then dials. */
 export function introduce(dialler: TestNode, ...others: { readonly node: NodeId; readonly url: string }[]): void {
   dialler.mesh.setDirectory(
     others.map(({ node, url }) => ({ node, role: 'voter', peerUrl: url, clientUrl: '', adminUrl: '', replica: null })),

@@ -11,18 +11,18 @@ export interface RegionNode {
   readonly name: string;
   readonly dataFolder: string;
   readonly ports: readonly number[];
-  /** null while it does not run. */
+  /** Null while the node is not running. */
   server: RunningServer | null;
 }
 
-/** Nodes come and go at their ports, so no connection is kept for the next request. */
+/** Nodes restart on the same ports, so connections must not be reused. */
 const fresh = { connection: 'close' } as const;
 
 /** A region of real nodes in this process: real replicas, disks and sockets. */
 export class TestRegion {
   readonly nodes: RegionNode[] = [];
   readonly fatals: Fatal[] = [];
-  /** What the nodes logged. */
+  /** The log lines of all nodes. */
   readonly said: string[] = [];
   readonly #folder = createTestDirectory('region');
   readonly #options: Readonly<Record<string, unknown>>;
@@ -31,7 +31,7 @@ export class TestRegion {
     this.#options = options;
   }
 
-  /** None is started. */
+  /** Allocates the nodes without starting them. */
   static async plan(names: readonly string[], options: Readonly<Record<string, unknown>> = {}): Promise<TestRegion> {
     const region = new TestRegion(options);
     for (const name of names) await region.add(name);
@@ -44,7 +44,7 @@ export class TestRegion {
     return region;
   }
 
-  /** A place for a node that does not run yet. */
+  /** Allocates a data directory and ports for a node, without starting it. */
   async add(name: string): Promise<RegionNode> {
     const node = { name, dataFolder: join(this.#folder, name), ports: await freePorts(3), server: null };
     this.nodes.push(node);
@@ -100,7 +100,7 @@ export class TestRegion {
     return this.nodes.flatMap(({ name, server }) => (server === null ? [] : [{ name, server }]));
   }
 
-  /** The node that a majority of the running nodes takes for the leader of partition 0. */
+  /** The leader of partition 0 if all running nodes agree on it, and null otherwise. */
   leader(): string | null {
     const votes = this.running().map(({ server }) => server.status().partitions[0]?.leader ?? null);
     const [first] = votes;
@@ -119,7 +119,7 @@ export class TestRegion {
     return this.leader() ?? '';
   }
 
-  /** Its answer to who asks whether it is ready: the HTTP status, and why not. */
+  /** Queries a node's `/readyz`, and returns the HTTP status and the reason if it is not ready. */
   async readiness(name: string, mode = 'consistent'): Promise<{ status: number; detail: string }> {
     const response = await fetch(`http://127.0.0.1:${this.node(name).ports[2]}/readyz?mode=${mode}`, {
       headers: fresh,

@@ -15,7 +15,7 @@ export function setOf(key: string, value: string, lease?: string): Operation {
   return { kind: 'set', key, value: utf8Encode(value), consistent: true, ...(lease === undefined ? {} : { lease }) };
 }
 
-/** An error's code, or the kind of any other answer. */
+/** An error's code, or the kind of any other response. */
 export function outcomeOf(answer: Answer): string {
   return answer.kind === 'error' ? answer.code : answer.kind;
 }
@@ -31,7 +31,7 @@ export class TokenClient {
     this.socket = socket;
   }
 
-  /** Resolves with the first answer. */
+  /** Sends a request, and resolves with its first response. */
   async ask(operation: Operation, named: Partial<WriteId> = {}): Promise<Answer> {
     const requestId = ++this.last;
     const id = { client: this.client, sequence: requestId, answeredBelow: 1, retry: false, ...named };

@@ -1,7 +1,7 @@
 import { decodeServerFrame, type ServerMessage } from '@skerry/protocol';
 import type { ClientSocket } from '../clients/client-socket.ts';
 
-/** A WebSocket whose system takes what it is told to, and whose other side is the test. */
+/** A fake WebSocket that buffers sent data until the test calls `pass`. The test plays the client. */
 export class SlowSocket implements ClientSocket {
   readonly OPEN = 1;
   readyState = 1;
@@ -12,7 +12,7 @@ export class SlowSocket implements ClientSocket {
   #queue: { readonly bytes: Uint8Array; readonly fin: boolean; readonly taken: () => void }[] = [];
   #pieces: Uint8Array[] = [];
   readonly #listeners = new Map<string, (...args: never[]) => void>();
-  /** What came out at the other side, frame by frame. */
+  /** The messages that reached the client, by frame. */
   readonly frames: ServerMessage[][] = [];
 
   get bufferedAmount(): number {
@@ -23,7 +23,7 @@ export class SlowSocket implements ClientSocket {
     this.#queue.push({ bytes, fin, taken });
   }
 
-  /** Up to so many pieces pass. */
+  /** Delivers up to `pieces` buffered fragments to the client. */
   pass(pieces: number = Number.POSITIVE_INFINITY): void {
     for (let left = pieces; left > 0; left--) {
       const piece = this.#queue.shift();
@@ -37,7 +37,7 @@ export class SlowSocket implements ClientSocket {
     }
   }
 
-  /** The client's side says something. */
+  /** Emits a socket event, as if the client had caused it. */
   tell(event: string, ...args: unknown[]): void {
     this.#listeners.get(event)?.(...(args as never[]));
   }

@@ -10,11 +10,11 @@ import {
 import { WebSocket, type ClientOptions } from 'ws';
 import { until } from './until.ts';
 
-/** A client that speaks the protocol by hand, so that it can also speak it badly. */
+/** A low-level protocol client, which can also send invalid messages. */
 export class TestClient {
   readonly socket: WebSocket;
   readonly messages: ServerMessage[] = [];
-  /** Messages per frame that came. */
+  /** The number of messages in each received frame. */
   readonly frameSizes: number[] = [];
   closed: { readonly code: number; readonly reason: string } | null = null;
 
@@ -37,7 +37,7 @@ export class TestClient {
     return client;
   }
 
-  /** Open, and welcomed. */
+  /** Connects, and completes the hello and welcome handshake. */
   static async greeted(url: string, options: ClientOptions = {}): Promise<TestClient> {
     const client = await TestClient.open(url, options);
     client.send({ kind: 'hello', protocolVersion, cluster: null });

@@ -30,7 +30,7 @@ export class TestKey {
 
 /** The access rules of a node, with a scripted provider and disk. */
 export class TestIssuers {
-  /** What the provider serves; null while it is down. */
+  /** The keys that the provider serves, or null while it is down. */
   published: readonly TestKey[] | null = [];
   fetches = 0;
   readonly warnings: string[] = [];

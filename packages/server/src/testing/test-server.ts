@@ -13,11 +13,11 @@ export interface TestServer extends RunningServer {
   readonly fatals: Fatal[];
   readonly storageEvents: StorageEvents;
   readonly replicaOptions: ReplicaOptions;
-  /** `http://127.0.0.1:port`, where clients and HTTP are served. */
+  /** The client port as an HTTP URL: `http://127.0.0.1:port`. */
   readonly httpUrl: string;
 }
 
-/** A whole server at free ports of loopback, around a scripted replica and memory for a disk. */
+/** Starts a complete server on free loopback ports, with a scripted replica and in-memory storage. */
 export async function startTestServer(
   options: Readonly<Record<string, unknown>> = {},
   storageChange: Partial<NodeStorage> = {},
@@ -36,14 +36,14 @@ export async function startTestServer(
       clientPort: 0,
       peerPort: 0,
       adminPort: 0,
-      // A fake replica need not be ticked while nothing is asked of it.
+      // A fake replica needs no frequent ticks.
       timing: { tickMs: 50 },
       ...options,
     },
   });
   const server = await startServer(
     config,
-    // It is asked nothing before it takes part.
+    // `newRegion` skips the bootstrap check, so the node serves immediately.
     { onFatal: (fatal) => fatals.push(fatal), order: config.join ? null : 'newRegion' },
     {
       log: silentLog(),

@@ -1,4 +1,4 @@
-/** Waits for a fact, turn by turn of the event loop; fails with `what` after `timeoutMs`. */
+/** Polls until `fact` is true. After `timeoutMs`, throws an error that includes `what`. */
 export async function until(what: string, fact: () => boolean | Promise<boolean>, timeoutMs = 5_000): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (!(await fact())) {

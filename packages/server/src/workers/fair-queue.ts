@@ -10,10 +10,10 @@ export interface Queued {
   readonly bytes: number;
 }
 
-/** A bounded queue in which callers take turns. The items of one caller keep their order. */
+/** A bounded queue that serves callers round-robin. The items of one caller keep their order. */
 export class FairQueue<Item extends Queued> {
   readonly #limits: QueueLimits;
-  /** The callers that have items, in the order of their turns. */
+  /** The callers that have items, in round-robin order. */
   readonly #callers = new Map<unknown, { readonly items: Set<Item>; bytes: number }>();
   #count = 0;
   #bytes = 0;
@@ -44,14 +44,17 @@ export class FairQueue<Item extends Queued> {
     if (own.items.size === 0) this.#callers.delete(item.caller);
   }
 
-  /** Removes and yields the items, also those that are added meanwhile. A turn ends when the next item is requested. */
+  /**
+   * Removes and yields the items, including those added meanwhile. A caller moves to the back when the next item is
+   * requested.
+   */
   *drain(): Generator<Item> {
     for (const [caller, { items }] of this.#callers) {
       const [item] = items;
       if (item === undefined) continue;
       this.delete(item);
       yield item;
-      // The callers that arrived during this turn come before this caller's next turn.
+      // Callers that arrived while this item was processed come before this caller's next item.
       const own = this.#callers.get(caller);
       this.#callers.delete(caller);
       if (own !== undefined) this.#callers.set(caller, own);

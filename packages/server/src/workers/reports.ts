@@ -1,6 +1,6 @@
 import type { ErrorCode } from '@skerry/protocol';
 
-/* What a worker process sends to its node. */
+/* The outcome of a job, which a worker process sends to its node. */
 
 export type JobOutcome<Result> =
   | { readonly kind: 'done'; readonly result: Result }

@@ -28,7 +28,7 @@ export class WorkerProcess {
   #baseBytes: number | null = null;
   #settle: ((outcome: WorkerOutcome<unknown>) => void) | null = null;
   #isAlive = true;
-  /** `done` once the worker accepts jobs. */
+  /** Resolves to `done` once the worker accepts jobs. */
   readonly started: Promise<WorkerOutcome<unknown>>;
 
   constructor({ entry, heapBytesMax, wasmBytesMax }: WorkerProgram) {
@@ -53,7 +53,7 @@ export class WorkerProcess {
     return this.#isAlive;
   }
 
-  /** Kills the worker after `limitMs`. */
+  /** Runs a job, and kills the worker if the job takes longer than `limitMs`. */
   run<Result>(job: object, limitMs: number): Promise<WorkerOutcome<Result>> {
     const outcome = this.#nextOutcome(limitMs);
     // A closed channel emits `error`.
@@ -78,7 +78,8 @@ export class WorkerProcess {
 
   #reported({ outcome, residentBytes }: WorkerReport): void {
     this.#baseBytes ??= residentBytes;
-    // WebAssembly never returns memory, and what earlier jobs left behind must not count against a later one.
+    // WebAssembly never releases memory, so replace a worker that has grown. Memory left by earlier jobs must not count
+    // against a later one.
     if (outcome.kind === 'crashed' || residentBytes - this.#baseBytes > this.#growthBytesMax) this.#end(outcome);
     else this.#settle?.(outcome);
   }

@@ -4,7 +4,7 @@ import { WorkerProcess, type WorkerOutcome, type WorkerProgram } from './worker-
 const idleMs = 60_000;
 
 export interface WorkerQueueOptions extends QueueLimits {
-  /** For messages, such as `document worker`. */
+  /** The worker's name in error messages, such as `document worker`. */
   readonly name: string;
   /** The setting that limits the worker's memory, for messages. */
   readonly memorySetting: string;
@@ -17,7 +17,7 @@ export interface TaskOptions extends Queued {
   readonly isWanted: () => boolean;
 }
 
-/** Has the worker to itself until it settles. */
+/** A task has exclusive use of the worker until it settles. */
 export type Task<Result> = (worker: WorkerProcess) => Promise<WorkerOutcome<Result>>;
 
 interface Waiting extends TaskOptions {
@@ -28,7 +28,7 @@ interface Waiting extends TaskOptions {
 
 const stopping: WorkerOutcome<never> = { kind: 'rejected', code: 'STOPPING', detail: 'the node is shutting down' };
 
-/** The tasks of one worker, which starts on demand and exits when it is idle. */
+/** Queues the tasks of one worker, which starts on demand and exits when it is idle. */
 export class WorkerQueue {
   readonly #options: WorkerQueueOptions;
   readonly #waiting: FairQueue<Waiting>;
@@ -45,7 +45,7 @@ export class WorkerQueue {
     this.#busy = { kind: 'rejected', code: 'OVERLOADED', detail };
   }
 
-  /** Never rejects. */
+  /** Queues a task. The returned promise never rejects. */
   run<Result>(task: Task<Result>, options: TaskOptions): Promise<WorkerOutcome<Result>> {
     if (this.#isStopped) return Promise.resolve(stopping);
     return new Promise((resolve) => {

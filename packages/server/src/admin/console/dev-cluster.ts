@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { readJson } from '../../http/json.ts';
 import { HttpError } from '../../http/problem.ts';
 
-/** What is read of the file that `skerry dev` keeps beside the data folders of its nodes. */
+/** The fields that this node reads from `dev.json`, which `skerry dev` keeps next to its nodes' data directories. */
 const stateSchema = z.object({
   format: z.literal(1),
   control: z.object({ url: z.url({ protocol: /^http$/, hostname: /^127\.0\.0\.1$/ }), token: z.string() }),
@@ -34,7 +34,7 @@ const orderSchema = z.union([
   z.strictObject({ action: z.enum(['kill', 'restart', 'pause', 'resume', 'remove']), node: name }),
   z.strictObject({ action: z.literal('add'), region: name }),
 ]);
-/** What is answered to `add`: a process that is to be made a member. */
+/** The supervisor's response to `add`: a new process that has yet to be added as a member. */
 const startedSchema = z.object({
   started: z.object({ node: name, peerUrl: z.string(), clientUrl: z.string(), adminUrl: z.string() }),
 });
@@ -42,8 +42,8 @@ const startedSchema = z.object({
 const orderTimeoutMs = 15_000;
 
 /**
- * Processes of a dev cluster are their supervisor's, which takes orders from who can read its state file. A node that was started
- * with fault injection can, and hands on what the console is asked to do.
+ * Forwards the console's commands to the supervisor that owns the processes of a dev cluster. The supervisor accepts
+ * commands only with the token in its state file, which a node reads only if fault injection is enabled.
  */
 export function addDevRoutes(
   app: FastifyInstance,
@@ -73,7 +73,7 @@ export function addDevRoutes(
   });
 }
 
-/** null: no supervisor tells of itself there. */
+/** Returns null if the supervisor's state file is missing or invalid. */
 async function readState(dataFolder: string): Promise<DevState | null> {
   try {
     const text = await readFile(join(dataFolder, '..', 'dev.json'), 'utf8');

@@ -29,7 +29,7 @@ const eventsMax = 500;
 /** The recent events of one node, for the console's timeline. They are kept in memory, so a restart clears them. */
 export class EventLog {
   readonly #events: { readonly id: number; readonly atMs: number; readonly change: Change }[] = [];
-  /** Every fault that was observed last, with whether its start is in the log. */
+  /** The last observed state of each fault, and whether its start was logged. */
   #faults = new Map<string, { readonly isActive: boolean; readonly isLogged: boolean }>();
   /** The last known leader and term of each partition. */
   readonly #leaders = new Map<number, string>();
@@ -66,7 +66,10 @@ export class EventLog {
     if (this.#events.length > eventsMax) this.#events.shift();
   }
 
-  /** A node that starts is not connected to anything yet. Neither that state nor its end is an event. */
+  /**
+   * A starting node is not connected to anything yet, so a fault that is active when first observed logs no event, nor
+   * does its end.
+   */
   #faultChanges(observation: Observation): Change[] {
     const changes: Change[] = [];
     const before = this.#faults;
@@ -98,7 +101,8 @@ export class EventLog {
       const before = this.#leaders.get(partition);
       const now = `${leader} ${term}`;
       this.#leaders.set(partition, now);
-      // A node that starts learns of leaders that were elected long ago. It sees no elections of partitions that it does not host.
+      // A starting node learns of leaders that were elected long ago. A node also sees no elections of partitions that
+      // it does not host.
       if (before === now || (before === undefined && leader !== node) || role === 'elsewhere') continue;
       won.set(leader, [...(won.get(leader) ?? []), partition]);
     }

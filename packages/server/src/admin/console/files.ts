@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 
-/** A file of the page as it is sent. */
+/** A static file of the console, ready to send. */
 export interface PageFile {
   readonly bytes: Buffer;
   readonly type: string;
@@ -16,10 +16,13 @@ const types: Readonly<Record<string, string>> = {
   wasm: 'application/wasm',
 };
 
-/** Where the build puts the page: beside the packages in this repository, beside the program where that is one file. */
+/**
+ * The directories that may contain the built console: the `console` package in this repository, or a directory next to
+ * the bundled executable.
+ */
 const places = ['../../../../console/dist/page/', './console/', '../console/'];
 
-/** The console's files. They lie on the disk compressed, and only so. */
+/** Reads the console's static files, which are stored only in gzipped form. */
 export class PageFiles {
   readonly #places: readonly URL[];
   #folder: URL | null = null;
@@ -28,7 +31,7 @@ export class PageFiles {
     this.#places = from;
   }
 
-  /** null: there is no such file. `compressed`: as gzip. */
+  /** Returns null if the file does not exist. With `compressed`, the bytes stay gzipped. */
   async read(name: string, { compressed }: { readonly compressed: boolean }): Promise<PageFile | null> {
     const match = /^(?:assets\/)?[\w-]+(?:\.[\w-]+)*\.([a-z]+)$/.exec(name);
     const type = types[match?.[1] ?? ''];
@@ -43,7 +46,9 @@ export class PageFiles {
     }
   }
 
-  /** Looked for again until it is there: a page may be built while the node runs. */
+  /**
+   * Finds the console's directory. A failed search is not cached, because the console may be built while the node runs.
+   */
   async #find(): Promise<URL | null> {
     if (this.#folder !== null) return this.#folder;
     for (const place of this.#places) {

@@ -11,7 +11,7 @@ test('the time that calls took is told by kind, since the last time', () => {
   for (let i = 0; i < 2; i++) latencies.observe('list', 150);
   latencies.observe('swap', 60_000);
   latencies.observe('receipt', 5);
-  // As far as classes can tell: 1 to 2 ms, 100 to 200 ms, and above the highest bound.
+  // The precision is limited by the histogram buckets: 1 to 2 ms, 100 to 200 ms, and above the highest bound.
   expect(percentiles.take()).toEqual({
     reads: { medianMs: 1.51, highMs: 150 },
     writes: { medianMs: 30_000, highMs: 30_000 },

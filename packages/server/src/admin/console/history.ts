@@ -5,15 +5,18 @@ import type { Percentiles, LatencySummary } from './percentiles.ts';
 /** One sample of a node's metrics. Totals count from the node's start. */
 export interface Sample {
   readonly atMs: number;
-  /** Requests of clients and HTTP, by operation. */
+  /** WebSocket and HTTP requests, by operation. */
   readonly requests: Readonly<Record<string, number>>;
   /** Error responses to those requests, by code. */
   readonly errors: Readonly<Record<string, number>>;
   /** Leader elections that this node has won. */
   readonly elections: number;
-  /** Since the sample before, by kind of call. */
+  /** Latencies since the previous sample, by kind of call. */
   readonly latencies: Readonly<Record<string, LatencySummary>>;
-  /** Quorum-less writes that are settled, and those that wait. */
+  /**
+   * The number of quorum-less writes whose receipts have reached a final state. `pending` counts the writes that await
+   * promotion.
+   */
   readonly settled: number;
   readonly pending: number;
   readonly conflicts: number;
@@ -57,7 +60,7 @@ export class History {
     clearInterval(this.#timer);
   }
 
-  /** Those that were taken after `afterMs`, the oldest first. */
+  /** Returns the samples taken after `afterMs`, oldest first. */
   since(afterMs: number): readonly Sample[] {
     return this.#samples.filter(({ atMs }) => atMs > afterMs);
   }

@@ -1,12 +1,15 @@
 import type { Latency } from '@skerry/base';
 
-/** How long calls took in a stretch of time: the median, and what one in a hundred took longer than. */
+/** Call latency over an interval: the median and the 99th percentile (`highMs`). */
 export interface LatencySummary {
   readonly medianMs: number;
   readonly highMs: number;
 }
 
-/** What the operations of clients are to people; others take as long as they are told to. */
+/**
+ * The chart category of each operation. The other operations are omitted, because their duration depends on how long
+ * the caller wants to wait.
+ */
 const kinds: Readonly<Record<string, string>> = {
   get: 'reads',
   read: 'reads',
@@ -18,9 +21,10 @@ const kinds: Readonly<Record<string, string>> = {
   txn: 'writes',
 };
 
+/** A cumulative histogram bucket: its upper bound, and the number of calls up to that bound. */
 type Class = readonly [boundMs: number, count: number];
 
-/** Tells of the calls since the last time, from counters that only grow. */
+/** Computes latency percentiles per interval from cumulative histograms. */
 export class Percentiles {
   readonly #latencies: () => Iterable<readonly [operation: string, Latency]>;
   #before: ReadonlyMap<string, readonly Class[]> = new Map();
@@ -29,7 +33,7 @@ export class Percentiles {
     this.#latencies = latencies;
   }
 
-  /** By kind of call; kinds that were not called are not in it. */
+  /** Returns the latencies since the previous call, by category. Categories without calls are omitted. */
   take(): Readonly<Record<string, LatencySummary>> {
     const now = new Map<string, readonly Class[]>();
     for (const [operation, latency] of this.#latencies()) {
@@ -58,7 +62,7 @@ export class Percentiles {
   }
 }
 
-/** Below this share of the calls; as if those of a class were spread evenly over it. */
+/** Estimates the quantile `share` (0 to 1) by linear interpolation within a bucket. */
 function at(classes: readonly Class[], share: number): number {
   const wanted = share * (classes.at(-1)?.[1] ?? 0);
   const index = classes.findIndex(([, count]) => count >= wanted);

@@ -43,7 +43,7 @@ export function addPageRoutes(app: FastifyInstance, options: PageOptions): void 
       throw new HttpError('BAD_REQUEST', 'after: must be a Unix timestamp in milliseconds');
     return { everyMs: sampleEveryMs, samples: history.since(Number(after)) };
   });
-  // The page contains no data. Its requests carry the token.
+  // The page is public because it contains no data. Its API requests carry the token.
   const open = { config: { isPublic: true } };
   app.get('/', open, async (request, reply) => {
     reply

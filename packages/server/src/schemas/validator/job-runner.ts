@@ -22,7 +22,7 @@ export interface RunnerOptions {
 type Cached = Compilation | { readonly kind: 'timedOut'; readonly retryAtMs: number };
 type Parsed = Map<ValueFormat, ParsedDocument[] | Violation>;
 
-/** What a validation worker does. Compiling, parsing and checking have separate time limits. */
+/** Runs the jobs of a validation worker. Compiling, parsing and checking have separate time limits. */
 export class JobRunner {
   readonly #options: RunnerOptions;
   readonly #schemas: SchemaCache<Cached>;

@@ -3,11 +3,11 @@ import type { ValueFormat, Violation } from '@skerry/protocol';
 /* The messages between a node and its validation workers. */
 
 export interface TimeLimits {
-  /** For compiling one schema. */
+  /** The limit for compiling one schema. */
   readonly compileMs: number;
-  /** For parsing one value, in all of its formats. */
+  /** The limit for parsing one value, in all of its formats. */
   readonly parseMs: number;
-  /** For checking one parsed value against all of its schemas. */
+  /** The limit for checking one parsed value against all of its schemas. */
   readonly workMs: number;
 }
 
@@ -27,7 +27,7 @@ export interface JobValue {
 export interface ValidateJob {
   readonly kind: 'validate';
   readonly values: readonly JobValue[];
-  /** By `schemaId`. The node sends them only after the worker has missed one. */
+  /** The schema texts, by `schemaId`. The node sends them only after a cache miss in the worker. */
   readonly texts: ReadonlyMap<string, string>;
   readonly limits: TimeLimits;
 }
@@ -46,9 +46,12 @@ export type Interruption =
   | { readonly kind: 'timedOut'; readonly limit: keyof TimeLimits; readonly schema: string };
 
 export interface ValidateResult {
-  /** Of the job's first values. A worker returns early, so that other callers get their turn. */
+  /**
+   * The violations of the job's first values. A worker may return before the last value, so that other callers are not
+   * delayed.
+   */
   readonly violations: readonly (readonly Violation[])[];
-  /** Of the next value. */
+  /** Why the next value has no verdict, if its validation was interrupted. */
   readonly interruption: Interruption | null;
 }
 

@@ -4,7 +4,7 @@ const entryOverhead = 4_096;
 /** Keeps the most recently used entries, up to a total length of their schemas' texts. */
 export class SchemaCache<Entry> {
   readonly #charactersMax: number;
-  /** The least recently used comes first. */
+  /** Ordered from least to most recently used. */
   readonly #entries = new Map<string, { readonly entry: Entry; readonly characters: number }>();
   #characters = 0;
 

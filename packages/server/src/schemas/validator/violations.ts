@@ -15,7 +15,10 @@ export function parseViolation({ rule, line, message, detail }: ParseError, { na
   return { schema: name, path: '', line, rule, message: `the value ${message}${quotation}` };
 }
 
-/** In the order of their lines. In the path of a secret value, `*` replaces each property that the schema does not name. */
+/**
+ * Returns the violations in line order. In the path of a secret value, `*` replaces each property that the schema does
+ * not name.
+ */
 export function schemaViolations(
   compilation: Compilation,
   documents: readonly ParsedDocument[],

@@ -11,12 +11,12 @@ export type ValidationLimits = Pick<
   'validationWorkMsMax' | 'validationParseMsMax' | 'validationMemoryBytesMax'
 >;
 
-/** This path leads to the compiled worker from the sources as well, which tests run. */
+/** This path resolves to the compiled worker from `dist`, and also from `src`, which the tests run. */
 const entry = new URL('../../../dist/schemas/validator/validation-worker.js', import.meta.url);
 
 /** The quick worker takes the values up to this size. A value that exceeds one of its time limits moves to the slow worker. */
 const quick = { valueBytesMax: 32 * 1_024, compileMs: 1_000, parseMs: 250, workMs: 100 };
-/** One job of the quick worker. */
+/** The limits of one job of the quick worker. */
 const batch = { countMax: 64, bytesMax: 64 * 1_024 };
 const queueLimits = { countMax: 8_192, bytesMax: 128 * 2 ** 20, waitMsMax: 30_000 };
 /** A worker enforces the time limits itself. It is killed if it has not responded this long after they have all passed. */
@@ -135,7 +135,10 @@ function quickBatch(candidates: readonly Candidate[], start: number): Candidate[
   return end === -1 ? next : next.slice(0, end);
 }
 
-/** If the worker lacks a schema of the first value, the job is repeated with that value's schemas, in the same turn. */
+/**
+ * If the worker lacks a schema of the first value, the job is repeated with that value's schemas, without queueing
+ * again.
+ */
 function runIn(
   { queue, limits }: Lane,
   candidates: readonly Candidate[],
@@ -181,7 +184,7 @@ function idOf(schema: Schema): string {
 
 type Failure = Exclude<WorkerOutcome<never>, { kind: 'done' }>;
 
-/** V8 aborts at its heap limit. A worker that ended in another way, such as by SIGTERM, says nothing about its job. */
+/** V8 aborts at its heap limit. Any other exit, such as by SIGTERM, does not imply that the job was too large. */
 function isOutOfMemory(outcome: Failure): boolean {
   return outcome.kind === 'crashed' && /^exit with (?:SIGABRT|SIGTRAP|SIGILL|134)$/.test(outcome.cause);
 }

@@ -4,8 +4,9 @@ import { mustBe, type Finding } from './findings.ts';
 type Findings = readonly Finding[];
 
 /**
- * Explains why a value matches no alternative of `anyOf` or `oneOf`, given the findings of each. It sets aside the alternatives that the
- * author cannot have meant: those for another type, and those that a property such as `kind` rules out.
+ * Explains why a value matches no alternative of `anyOf` or `oneOf`, given the findings of each. It ignores
+ * alternatives that the author cannot have meant, because they are for another type or a property such as `kind` rules
+ * them out.
  */
 export function explainAlternatives(rule: string, all: readonly Findings[]): Findings {
   const mismatches = all.map((findings) => findings.findLast(({ path, allowed }) => path.length === 0 && allowed));

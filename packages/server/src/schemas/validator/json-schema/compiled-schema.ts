@@ -10,16 +10,16 @@ import { rejectedMembers, type Evaluator } from './unevaluated.ts';
 import type { Keywords, Rules, Unit } from './units.ts';
 import { canonical, valueKeywords } from './values.ts';
 
-/** A verdict that took more calls than this is remembered. Otherwise, alternatives within alternatives could take exponential time. */
+/** A verdict that took more calls than this is cached. Otherwise, nested alternatives could take exponential time. */
 const cheapCallsMax = 32;
 
-/** The units of one schema, compiled by Ajv. */
+/** One schema, compiled by Ajv as separate units (subschemas, see {@link Unit}). */
 export class CompiledSchema implements Evaluator {
   readonly #units: readonly Unit[];
   readonly #validators: ValidateFunction[] = [];
   readonly #patterns = new Map<string, RegExp>();
   readonly #metaSchemas = new Map<Draft, Pick<Ajv, 'getSchema'>>();
-  /** By unit and by part of the current value. */
+  /** Cached verdicts, by unit and by part of the current value. */
   readonly #verdicts = new Map<ValidateFunction, Map<unknown, boolean>>();
   #calls = 0;
 
@@ -64,7 +64,7 @@ export class CompiledSchema implements Evaluator {
     return errors;
   }
 
-  /** Releases the current value. */
+  /** Clears the cached verdicts, which releases the current value. */
   forget(): void {
     this.#verdicts.clear();
   }

@@ -7,7 +7,7 @@ import { uniqueItems } from './values.ts';
 /** A later draft has a greater number. Draft 06 is read as draft 07, which only adds keywords. */
 export type Draft = 4 | 7 | 2019 | 2020;
 
-/** For a schema without `$schema`. */
+/** The draft of a schema without `$schema`. */
 export const defaultDraft: Draft = 2020;
 
 export const draftNames: Readonly<Record<Draft, string>> = { 4: '04', 7: '07', 2019: '2019-09', 2020: '2020-12' };

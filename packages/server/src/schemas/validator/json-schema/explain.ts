@@ -22,7 +22,7 @@ export function findingsOf(schema: CompiledSchema, value: unknown, secret: boole
 class Explainer {
   readonly #schema: CompiledSchema;
   readonly #secret: boolean;
-  /** By unit and by part of the value, because several alternatives can lead to the same pair. */
+  /** Cached findings, by unit and by part of the value, because several alternatives can lead to the same pair. */
   readonly #known = new Map<number, Map<unknown, readonly Finding[]>>();
 
   constructor(schema: CompiledSchema, secret: boolean) {
@@ -30,7 +30,7 @@ class Explainer {
     this.#secret = secret;
   }
 
-  /** The paths start at `value`. */
+  /** The returned paths are relative to `value`. */
   explain(unit: number, value: unknown): readonly Finding[] {
     const known = this.#known.get(unit) ?? new Map<unknown, readonly Finding[]>();
     this.#known.set(unit, known);
@@ -52,7 +52,7 @@ class Explainer {
     return [...findings.values()];
   }
 
-  /** The paths start at the error's place. */
+  /** The returned paths are relative to the error's location. */
   #describe(error: ErrorObject): readonly Finding[] {
     const { keyword: rule, schema, data } = error;
     switch (rule) {

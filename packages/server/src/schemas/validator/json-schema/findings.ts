@@ -3,15 +3,15 @@ import { childOf } from '../parsing/document.ts';
 import { alternatives, printable, quoted, stepsOf, type Path } from '../wording.ts';
 import { firstDuplicate } from './values.ts';
 
-/** A keyword that a place in a value violates. Only `path` comes from the value. */
+/** A keyword that a location in a value violates. Only `path` is derived from the value. */
 export interface Finding {
   readonly path: Path;
   readonly rule: string;
-  /** Continues a sentence whose subject is the place. */
+  /** Continues a sentence whose subject is the location, such as "must be a string". */
   readonly text: string;
-  /** What would have satisfied `type`, `enum` or `const`, in words. */
+  /** Descriptions of the values that would have satisfied `type`, `enum` or `const`. */
   readonly allowed?: readonly string[];
-  /** The property that `required` misses, quoted. */
+  /** The missing property of `required`, quoted. */
   readonly missing?: string;
 }
 
@@ -50,7 +50,7 @@ const texts: Readonly<Record<string, (error: ErrorObject) => string>> = {
       : `must have ${String(minContains)} to ${String(maxContains)} items matching "contains"`,
 };
 
-/** The place of an error. A number is an index, and a string is a property. */
+/** The location of an error. A number is an index, and a string is a property. */
 export function pathOf({ instancePath }: ErrorObject, value: unknown): Path {
   let parent = value;
   return stepsOf(instancePath).map((step) => {

@@ -4,7 +4,7 @@ import { draftOf, type Draft } from './drafts.ts';
 import { SchemaError } from './schema-error.ts';
 import { canonical } from './values.ts';
 
-/** A subschema as it was written, with what it inherits from the schemas around it. */
+/** A subschema as it was written, with its location and the base URI and draft that it inherits. */
 export interface Place {
   readonly schema: unknown;
   readonly path: Path;

@@ -3,7 +3,7 @@ import { isRecord } from '../parsing/document.ts';
 
 /* Replacements for the keywords of Ajv that compare values. */
 
-/** Equal values, and only those, have the same text. */
+/** Serializes a value so that two values have the same text if and only if they are equal. */
 export function canonical(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(canonical).join()}]`;
@@ -48,7 +48,7 @@ function decimalOf(value: number): { readonly digits: bigint; readonly exponent:
   return { digits: BigInt(whole + fraction), exponent: Number(exponent) - fraction.length };
 }
 
-/** Ajv compares each pair of items. */
+/** Replaces Ajv's keyword, which compares every pair of items. */
 export const uniqueItems: KeywordDefinition = {
   keyword: 'uniqueItems',
   type: 'array',
@@ -62,7 +62,7 @@ export const valueKeywords: readonly KeywordDefinition[] = [
   // Ajv's comparison fails on objects with keys such as `constructor` and `valueOf`.
   { keyword: 'enum', schemaType: 'array', errors: false, compile: isAmong },
   { keyword: 'const', errors: false, compile: (allowed: unknown) => isAmong([allowed]) },
-  // Ajv divides in binary, where 0.07 is no multiple of 0.01.
+  // Ajv divides in binary floating point, where 0.07 is not a multiple of 0.01.
   {
     keyword: 'multipleOf',
     type: 'number',
@@ -70,7 +70,7 @@ export const valueKeywords: readonly KeywordDefinition[] = [
     errors: false,
     validate: (divisor: number, value: number) => isMultiple(value, divisor),
   },
-  // Ajv takes infinity for an integer.
+  // Ajv accepts infinity as an integer.
   {
     keyword: 'finite',
     type: 'number',

@@ -6,7 +6,7 @@ export const depthMax = 128;
 /** A JSON-like value. A YAML file can contain several. */
 export interface ParsedDocument {
   readonly value: unknown;
-  /** The line of a place in the value, from 1. For a property, it is the line of the name. */
+  /** The 1-based line of a location in the value. For a property, it is the line of the name. */
   readonly lineOf: (path: Path) => number | null;
 }
 
@@ -55,7 +55,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** An own property or an item, and otherwise undefined. */
+/** Returns an own property or an array item, or undefined. */
 export function childOf(value: unknown, step: string | number): unknown {
   return typeof value === 'object' && value !== null && Object.hasOwn(value, step)
     ? Reflect.get(value, step)

@@ -32,10 +32,13 @@ function syntaxError(text: string): ParseError {
   return new ParseError('is not valid JSON');
 }
 
-/** Returns the offset of the first place in valid JSON whose path is wanted. Throws at a duplicate key and at too great a depth. */
+/**
+ * Scans valid JSON, and returns the offset of the first location whose path is wanted. Throws on a duplicate key or
+ * excessive depth.
+ */
 function scan(text: string, isWanted: (path: Path) => boolean): number | null {
   const path: (string | number)[] = [];
-  /** For each open object its keys so far, and null for an array. */
+  /** The keys seen so far in each open object, or null for an open array. */
   const open: (Set<string> | null)[] = [];
   let startsMember = true;
   for (let at = 0; at < text.length; at++) {

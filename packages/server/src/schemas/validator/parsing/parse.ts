@@ -5,7 +5,7 @@ import { parseJson } from './json.ts';
 import { parseToml } from './toml.ts';
 import { parseYaml } from './yaml.ts';
 
-/** It removes a byte-order mark. */
+/** The decoder removes a byte-order mark. */
 const decoder = new TextDecoder();
 const newline = 0x0a;
 

@@ -4,7 +4,7 @@ import { quoted, type Path } from '../wording.ts';
 import { childOf, depthMax, duplicateKey, errorLineAt, isRecord, lineAt, ParseError, tooDeep } from './document.ts';
 import type { ParsedDocument } from './document.ts';
 
-/** The number of values that the aliases of one file may stand for. */
+/** The number of values to which the aliases of one file may expand. */
 const aliasedValuesMax = 1_000_000;
 
 const standardTag = 'tag:yaml.org,2002:';
@@ -12,7 +12,9 @@ const typedTags: ReadonlySet<unknown> = new Set(['int', 'float', 'bool', 'null']
 
 type ParsedPair = Pair<ParsedNode | null, ParsedNode | null>;
 
-/** Empty documents, such as the one after a trailing `---`, are skipped. A file without any other is one null. */
+/**
+ * Skips empty documents, such as the one after a trailing `---`. A file with only empty documents yields a single null.
+ */
 export function parseYaml(written: string): ParsedDocument[] {
   // A carriage return by itself ends a line in YAML, but not for the library.
   const text = written.replaceAll(/\r(?!\n)/g, '\n');
@@ -21,7 +23,7 @@ export function parseYaml(written: string): ParsedDocument[] {
   if (control !== -1) throw new ParseError('has a control character', { line: lineAt(text, control) });
   const converter = new Converter(text);
   const documents: ParsedDocument[] = [];
-  // The library's check of keys takes quadratic time, so the converter does that.
+  // The library's duplicate-key check takes quadratic time, so the converter checks instead.
   const composer = new Composer({ uniqueKeys: false, resolveKnownTags: false });
   for (const { contents, errors } of composer.compose(tokensOf(text), true, text.length)) {
     const [error] = errors;
@@ -32,7 +34,7 @@ export function parseYaml(written: string): ParsedDocument[] {
   return documents.length > 0 ? documents : [{ value: null, lineOf: () => null }];
 }
 
-/** Stops at deep nesting, before the library's recursion meets it. */
+/** Throws on deep nesting before the library recurses into it. */
 function* tokensOf(text: string): Generator<CST.Token> {
   const parser = new Parser();
   for (const lexeme of new Lexer().lex(text)) {
