@@ -1,19 +1,22 @@
 import type { ScrubProgress } from '@skerry/storage-lmdb';
 
-/** How much of a turn the check of stored records may take, and how often. */
+/** The time that one step of the scrub may take, and the pause between steps. */
 const sliceBudgetMs = 2;
 const slicePauseMs = 50;
-/** Node fires a longer timer at once. */
+/** Node.js fires a timer with a longer delay immediately. */
 const timerMsMax = 2 ** 31 - 1;
 
 interface ScrubOptions {
   readonly scrub: (options: { budgetMs: number }) => ScrubProgress;
-  /** Between two rounds; 0: no scrubbing. */
+  /** The pause between two full passes. 0 disables scrubbing. */
   readonly intervalMs: number;
   readonly onFailure: (cause: unknown) => void;
 }
 
-/** Reads all stored records round and round, so that rot is found while the peers still have what it hit. */
+/**
+ * Verifies the checksums of all stored records in repeated passes, so that corruption is found while the peers still
+ * have intact data.
+ */
 export class BackgroundScrub {
   readonly #options: ScrubOptions;
   #timer: NodeJS.Timeout | null = null;

@@ -2,7 +2,7 @@ import { dateOf, describeName, isSameNode, LiveCertificates, type TestedCertific
 import type { Logger } from 'pino';
 import type { ServerConfig } from './config.ts';
 
-/** Warned of at the start, and with each new certificate. */
+/** A certificate that expires within this time causes a warning at startup and whenever a certificate is loaded. */
 const soonMs = 14 * 24 * 3_600_000;
 
 /** Null if the node does not use TLS. Rejects with `CertificateError` if the files are unusable or belong to another node. */
@@ -15,9 +15,11 @@ export async function certificatesOf(config: ServerConfig): Promise<LiveCertific
       return `the certificate in ${cert} is not a node certificate: create one with skerry certs create --node`;
     if (!isSameNode(name, config))
       return `the certificate in ${cert} was issued to ${describeName(name)}, but this node is ${describeName(config)}`;
-    // Members and regions can be added without a setting, so a renewal must not lose a role that works.
+    // Members and regions can be added without a change of settings, so a renewed certificate must stay usable for
+    // peers if the current one is.
     const needsPeers = hasPeers(config) || (current !== null && handshakeProblem(current, config) === null);
-    // A single node only serves. Its clients bring their own root CA, and it needs one only to verify their certificates.
+    // A single node acts only as a TLS server. Its clients have their own root CA, and it needs one only to verify
+    // their certificates.
     const canServe = rejections.asServer === null || (lacksRoot(rejections.asServer) && !config.tlsClients);
     return needsPeers || !canServe ? handshakeProblem(next, config) : null;
   });
@@ -31,7 +33,7 @@ function lacksRoot(code: string): boolean {
   return code.startsWith('UNABLE_TO_GET_ISSUER_CERT');
 }
 
-/** Why other nodes with the same CAs would reject this one, or null. */
+/** The reason why other nodes with the same CAs would reject this node's certificate, or null. */
 function handshakeProblem({ rejections }: TestedCertificates, { tlsCa, tlsCert }: ServerConfig): string | null {
   const code = rejections.asServer ?? rejections.asClient;
   if (code === null) return null;
@@ -48,7 +50,7 @@ export function certificateMetrics(certificates: LiveCertificates | null): Recor
   return certificates === null ? {} : { certificate_expiry_timestamp_seconds: certificates.current.endMs / 1_000 };
 }
 
-/** From now on, new files are taken up; the log tells. */
+/** Starts to reload the certificate files when they change, and logs each result. */
 export function followFiles(certificates: LiveCertificates, config: ServerConfig, log: Logger): void {
   const tell = (): void => {
     const { endMs } = certificates.current;

@@ -9,17 +9,17 @@ import { readOrigin } from './origins.ts';
 /** Settings written for version 0.1 may contain this limit. */
 const limitsWithoutEffect: { readonly runsBytesMax: number } = { runsBytesMax: 8 * 1_024 * 1_024 };
 
-/** A node of the same region and where it listens for its peers. */
+/** A node of the same region, and the address of its peer port. */
 export interface PeerAddress {
   readonly node: string;
   /** `ws://host:port` */
   readonly peerUrl: string;
 }
 
-/** Another region and where some of its nodes listen for their peers. */
+/** Another region, and the peer addresses of some of its nodes. */
 export interface RegionAddress {
   readonly region: string;
-  /** `ws://host:port`; none: its nodes dial this one. */
+  /** Each URL has the form `ws://host:port`. If the list is empty, the other region's nodes connect to this node. */
   readonly urls: readonly string[];
 }
 
@@ -27,7 +27,7 @@ export type LinkKind = 'direct' | 'nats';
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent';
 
-/** All that a node must be told. Made by {@link loadConfig}, which checks it; every field is described there. */
+/** All settings of a node, built and validated by {@link loadConfig}. {@link fields} describes each setting. */
 export interface ServerConfig {
   readonly node: string;
   readonly region: string;
@@ -85,11 +85,11 @@ interface ConfigField {
   readonly kind: ConfigFieldKind;
   readonly schema: z.ZodType;
   readonly description: string;
-  /** Shown by `--help`; null: must be given, or none. */
+  /** The default that `--help` shows. Null if the setting is required or has no default. */
   readonly default: string | null;
-  /** A node that runs takes up another value when it reads its settings anew. */
+  /** True if a running node applies a new value when it reloads its settings. */
   readonly reloads: boolean;
-  /** Of overrides: what there is, each with its default. */
+  /** For a group of overrides: its members, each with its default. */
   readonly parts: readonly ConfigPart[];
 }
 
@@ -100,7 +100,7 @@ interface ConfigPart {
 }
 
 const name = z.string().refine(isName, {
-  // In quotes, a space at the end or a full-width letter is seen.
+  // The quotes reveal a trailing space or a full-width letter.
   error: ({ input }) =>
     `must be 1 to 64 characters from A-Z a-z 0-9 . _ - and start and end with a letter or digit, not ${JSON.stringify(input)}`,
 });
@@ -121,7 +121,10 @@ const originSchema = z.string().transform((text, context) => {
 });
 const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
 
-/** Positive integers, any of which may be overridden by name; an unknown name is refused. `fixed`: those that need a restart. */
+/**
+ * A group of positive integers that can be overridden by name. Unknown names are rejected. `fixed` lists the members
+ * that need a restart.
+ */
 function overrides<Defaults extends { readonly [Name in keyof Defaults]: number }>(
   defaults: Defaults,
   description: string,
@@ -435,13 +438,13 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
 
 export interface ConfigDescription extends Pick<ConfigField, 'kind' | 'default' | 'description' | 'reloads' | 'parts'> {
   readonly field: keyof ServerConfig;
-  /** `--client-port` */
+  /** For example `--client-port`. */
   readonly flag: string;
-  /** `SKERRY_CLIENT_PORT` */
+  /** For example `SKERRY_CLIENT_PORT`. */
   readonly environment: string;
 }
 
-/** What there is to configure, for `--help` and the documentation. */
+/** Describes all settings, for `--help` and the documentation. */
 export function describeConfig(): ConfigDescription[] {
   return Object.entries(fields).map(([field, { schema: _, ...described }]) => ({
     ...described,

@@ -9,7 +9,7 @@ interface Range {
 }
 
 const roundTrip: Range = { min: 50, why: 'connections would close before a response can arrive' };
-/** A key on a lease is stored behind the longest prefix: partition, generation and lease name. */
+/** The longest prefix of a storage key is that of a leased key: partition, generation and lease name. */
 const keyPrefixBytesMax = 's/0000/0/q//'.length + 64;
 
 /** Values outside these ranges cannot work. */
@@ -29,7 +29,7 @@ export const ranges: Readonly<Record<string, Range>> = {
   'linkLimits.deadMs': { min: 200, why: 'idle connections would close between two pings' },
 };
 
-/** Moves each setting into its range, with a warning. Rejecting it would stop a node that version 0.2 started. */
+/** Clamps each setting to its range, with a warning. Rejecting it would stop a node that ran with version 0.2. */
 export function withinRanges(config: ServerConfig, warn: (warning: string) => void): ServerConfig {
   const adjusted = structuredClone(config);
   for (const [setting, { min = 0, max = Infinity, why }] of Object.entries(ranges)) {
@@ -44,7 +44,7 @@ export function withinRanges(config: ServerConfig, warn: (warning: string) => vo
   return adjusted;
 }
 
-/** Node fires a timer of more than 24 days at once, and some timeouts are multiplied. */
+/** Node.js fires a timer of more than 24 days immediately, and some timeouts are multiplied. */
 const timerMsMax = 3 * 86_400_000;
 /** `ws` reads its frame limit as a 32-bit integer. */
 const frameBytesMax = 2 ** 30;

@@ -3,7 +3,7 @@ import { directLinkLimits } from '@skerry/link-direct';
 import type { ServerConfig } from './config-fields.ts';
 import { isLoopbackHost } from './exposure.ts';
 
-/** What does not fit together, by field. */
+/** Checks the constraints between settings, and returns each violation with the field that it is reported for. */
 export function relationProblems(config: ServerConfig): [keyof ServerConfig, string][] {
   const problems: [keyof ServerConfig, string][] = [];
   const known = new Set([config.node, ...config.peers.map((peer) => peer.node)]);

@@ -1,9 +1,12 @@
 import { parseQuantity } from '@skerry/base';
 
-/** How the text of a flag or an environment variable becomes a value. */
+/** Determines how the text of a flag or an environment variable is parsed. */
 export type ConfigFieldKind = 'text' | 'number' | 'boolean' | 'list' | 'peers' | 'regions' | 'overrides';
 
-/** Converts what a flag, a variable or a file has for `field`. The schema then validates the result. */
+/**
+ * Converts the raw value of `field` from a flag, an environment variable or a file. The schema then validates the
+ * result.
+ */
 export function readValue(field: string, kind: ConfigFieldKind, given: unknown): unknown {
   const value = typeof given === 'string' ? parseText(field, kind, given) : given;
   switch (kind) {
@@ -84,7 +87,7 @@ function splitList(text: string, separator = ','): string[] {
     .filter((part) => part !== '');
 }
 
-/** `clientPort` as `client-port`, or with another separator. */
+/** Converts `clientPort` to `client-port`, with the given separator. */
 export function dashed(field: string, separator: string): string {
   return field.replaceAll(/[A-Z]/g, (letter) => `${separator}${letter.toLowerCase()}`);
 }
@@ -93,7 +96,7 @@ export function environmentName(field: string): string {
   return `SKERRY_${dashed(field, '_').toUpperCase()}`;
 }
 
-/** `Ms` in the name of a setting allows units of time, and `Bytes` units of size. */
+/** A setting whose name contains `Ms` accepts time units, and one whose name contains `Bytes` accepts size units. */
 function parseNumber(name: string, text: string): number {
   return parseQuantity(/Ms(?![a-z])/.test(name) ? 'duration' : name.includes('Bytes') ? 'size' : 'plain', text);
 }

@@ -15,7 +15,7 @@ export {
 } from './config-fields.ts';
 export type { ConfigFieldKind } from './config-text.ts';
 
-/** Strict: an unknown field is an error. Relations between fields are checked too. */
+/** Validates a whole configuration, including the constraints between fields. An unknown field is an error. */
 export const serverConfigSchema: z.ZodType<ServerConfig> = z
   .strictObject(Object.fromEntries(Object.entries(fields).map(([field, { schema }]) => [field, schema])))
   .superRefine((raw, context) => {
@@ -24,7 +24,7 @@ export const serverConfigSchema: z.ZodType<ServerConfig> = z
     }
   }) as unknown as z.ZodType<ServerConfig>;
 
-/** The configuration cannot be used. `problems` has one line per field. */
+/** The configuration is invalid. `problems` has one message per problem. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   readonly problems: readonly string[];
@@ -34,7 +34,10 @@ export class ConfigError extends Error {
   }
 }
 
-/** Where values come from; each an object with fields of {@link ServerConfig}, values as they are or as text. */
+/**
+ * The sources of settings. `file` and `flags` are keyed by the fields of {@link ServerConfig}, and hold typed values or
+ * text.
+ */
 export interface ConfigSources {
   readonly file?: Readonly<Record<string, unknown>>;
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -42,8 +45,9 @@ export interface ConfigSources {
 }
 
 /**
- * Flags over environment over file; the overrides of timing and limits are merged by name. Throws {@link ConfigError}
- * with every problem found, unknown fields included.
+ * Merges and validates the settings. Flags override the environment, which overrides the file. Groups such as `timing`
+ * and `limits` are merged member by member. Throws {@link ConfigError} with every problem found, including unknown
+ * fields.
  */
 export function loadConfig(
   { file = {}, environment = {}, flags = {} }: ConfigSources,
@@ -55,8 +59,8 @@ export function loadConfig(
   const variables: Variables = new Map();
   for (const field of new Set([file, inherited, flags].flatMap((source) => Object.keys(source)))) {
     const given = [file, inherited, flags].filter((source) => source[field] !== undefined);
-    // What is replaced is not read: Kubernetes sets SKERRY_CLIENT_PORT=tcp://… in every container beside a service called
-    // skerry-client, and --client-port must still start a node there.
+    // An overridden value is not parsed. Kubernetes sets SKERRY_CLIENT_PORT=tcp://… in every container if there is a
+    // service named skerry-client, and --client-port must still start a node there.
     for (const source of kindOf(field) === 'overrides' ? given : given.slice(-1)) {
       const variable = source === inherited ? environmentName(field) : null;
       try {
@@ -77,7 +81,10 @@ export function loadConfig(
   return effectiveConfig(withinRanges(result.data, warn));
 }
 
-/** The environment variable that a value came from, by field, and by `field.name` for overrides; null: from elsewhere. */
+/**
+ * The environment variable that each value came from, or null for another source. Keyed by field, or by `field.name`
+ * for overrides.
+ */
 type Variables = Map<string, string | null>;
 
 function kindOf(field: string): ConfigFieldKind | null {
@@ -89,7 +96,7 @@ function readField(field: string, value: unknown): unknown {
   return kind === null ? value : readValue(field, kind, value);
 }
 
-/** Says where `tcp://10.96.0.7:7110` comes from, which nobody remembers to have set. */
+/** Explains the origin of a value such as `tcp://10.96.0.7:7110`, which the operator did not set. */
 function linkHint(field: string, value: unknown): string {
   if (!/^(tcp|udp|sctp):\/\//.test(String(value))) return '';
   const service = `skerry-${dashed(field.replace(/Port$/, ''), '-')}`;

@@ -1,9 +1,9 @@
-/** Only programs of this machine reach such an address. */
+/** True if only processes on this machine can reach the address. */
 export function isLoopbackHost(host: string): boolean {
   return /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i.test(host);
 }
 
-/** What others than this machine may do without being asked who they are, or read on the way; null: nothing. */
+/** A warning if other machines can reach this node without access control or without TLS. Null otherwise. */
 export function exposureOf(
   { host, tlsCert }: { readonly host: string; readonly tlsCert: string | null },
   { hasRules }: { readonly hasRules: boolean },

@@ -2,8 +2,8 @@ import { InvariantError } from '@skerry/base';
 import { StorageCorruptError, StorageFailedError } from '@skerry/replica';
 
 /**
- * Why a node had to stop at once. It has answered nothing since; its process must end with `exitCode`, and what it held
- * is recovered by the restart.
+ * An error that stopped a node immediately. The node has sent no response since. Its process must exit with `exitCode`,
+ * and a restart recovers its state from disk.
  */
 export interface Fatal {
   readonly kind: 'invariant' | 'storageFailed' | 'storageCorrupt';
@@ -13,9 +13,9 @@ export interface Fatal {
   readonly cause: unknown;
 }
 
-/** Exit codes of a node's process, after BSD's sysexits. */
+/** The exit codes of a node's process, following BSD's sysexits. */
 export const exitCodes = {
-  /** EX_DATAERR: a stored record is not what was written; rebuild the node from its peers. */
+  /** EX_DATAERR: a stored record is corrupt. Rebuild the node from its peers. */
   storageCorrupt: 65,
   /** EX_SOFTWARE: a bug in Skerry. */
   invariant: 70,
@@ -25,7 +25,7 @@ export const exitCodes = {
   config: 78,
 } as const;
 
-/** Whatever is not a known failure of storage is a bug. */
+/** Classifies an error. Anything other than a known storage failure is treated as a bug. */
 export function fatalOf(cause: unknown): Fatal {
   if (cause instanceof StorageCorruptError) {
     return {

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { pollUntil } from './poll.ts';
 import type { OpenRequests } from './requests.ts';
 
-/** How long handing over leadership may take of a planned stop. */
+/** The maximum time that a graceful shutdown spends on transferring leadership. */
 export const handOverMsMax = 1_000;
 
 export interface HandOverOptions {
@@ -15,7 +15,9 @@ export interface HandOverOptions {
   readonly msMax: number;
 }
 
-/** Waits until this node leads nothing, if anyone else could. */
+/**
+ * Transfers the leadership of every partition that has other voters, and waits for at most `msMax` until that is done.
+ */
 export async function handOver(
   requests: OpenRequests,
   { node, status, isStopped, log, msMax }: HandOverOptions,

@@ -1,6 +1,8 @@
 import { getHeapStatistics } from 'node:v8';
 
-/* Limits on what a node holds for its callers. They follow the heap's size, which `--max-old-space-size` sets. */
+/*
+ * Limits on the memory that a node uses for requests. They scale with the heap size, which `--max-old-space-size` sets.
+ */
 
 /** A front end needs up to half of this for each key of a response while it encodes the response. */
 const heapBytesPerKey = 2_048;

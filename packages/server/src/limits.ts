@@ -1,32 +1,38 @@
-/** Limits of one client connection unless said otherwise. All are positive; there is no "unlimited". */
+/** Limits for clients, per connection unless stated otherwise. All are positive, and no value means "unlimited". */
 export interface ClientLimits {
-  /** WebSocket connections of clients; more are refused with OVERLOADED. */
+  /** The WebSocket connections of clients per node. Further connections are rejected with `OVERLOADED`. */
   readonly connectionsMax: number;
   /** A larger frame closes the connection with FRAME_TOO_LARGE. */
   readonly frameBytesMax: number;
-  /** Open requests of one connection, without watches; more are refused with OVERLOADED. */
+  /** The open requests of one connection, not counting watches. Further requests are rejected with `OVERLOADED`. */
   readonly requestsOpenMax: number;
-  /** Watches of one connection; more are refused with LIMIT_EXCEEDED. */
+  /** The watches of one connection. Further watches are rejected with `LIMIT_EXCEEDED`. */
   readonly watchesMax: number;
-  /** Answers that the client has not read. Above this the node stops reading what the client asks. */
+  /** Bytes of responses that the client has not read. Above this, the node stops reading the client's requests. */
   readonly unreadBytesPause: number;
-  /** Above this a connection is closed with SLOW_CONSUMER when watched changes come. Pages of a watched state wait instead. */
+  /**
+   * Above this many unread bytes, a watch event closes the connection with `SLOW_CONSUMER`. Pages of a watch's initial
+   * state wait instead.
+   */
   readonly unreadBytesMax: number;
-  /** A client that leaves reading paused for this long is closed with SLOW_CONSUMER. */
+  /** A connection that stays paused by `unreadBytesPause` for this long is closed with `SLOW_CONSUMER`. */
   readonly slowConsumerMs: number;
-  /** A connection that says no hello for this long is closed with IDLE. */
+  /** A connection that sends no `hello` within this time is closed with `IDLE`. */
   readonly handshakeMs: number;
   /** An idle connection is pinged after this long, and closed with IDLE when it then stays silent for as long again. */
   readonly pingMs: number;
-  /** An HTTP caller that reads nothing for this long of an answer that waits for it is cut off. */
+  /** An HTTP client that reads none of its pending response for this long is disconnected. */
   readonly httpUnreadMs: number;
-  /** Bytes of an HTTP request body that is not a value: swap, resolve, members. */
+  /**
+   * The maximum size of an HTTP request body that is not a raw value, such as that of a swap, a resolve or a membership
+   * change.
+   */
   readonly httpJsonBytesMax: number;
   /** How long the region keeps the result of an HTTP write with an `Idempotency-Key`. */
   readonly idempotencyKeepMs: number;
   /** How long a worker may take to read or patch a document for HTTP, and how long a request may wait for a worker. */
   readonly documentWorkMsMax: number;
-  /** Of each document worker, half for JavaScript and half for WebAssembly. */
+  /** The memory of each document worker: half for JavaScript and half for WebAssembly. */
   readonly documentMemoryBytesMax: number;
   /** How long a worker may take to check one parsed value against its schemas. */
   readonly validationWorkMsMax: number;
@@ -60,15 +66,20 @@ export const defaultClientLimits: ClientLimits = {
 export interface PeerLimits {
   /** A larger frame closes the connection. */
   readonly frameBytesMax: number;
-  /** Bytes not yet taken by the socket. Above this messages are dropped, which raft tolerates, rather than queued. */
+  /**
+   * Bytes that the socket has not sent yet. Above this, messages are dropped instead of queued, which Raft tolerates.
+   */
   readonly unsentBytesMax: number;
-  /** A connection on which nothing came for this long is pinged. */
+  /** A connection that has received nothing for this long is pinged. */
   readonly pingMs: number;
-  /** A connection on which nothing came for this long is dead. */
+  /** A connection that has received nothing for this long is considered dead. */
   readonly deadMs: number;
   /** The first timeout of each handshake step. It doubles each time that it expires, up to eight times this value. */
   readonly handshakeMs: number;
-  /** First and longest pause between two attempts to connect; each is drawn at random from its upper half. */
+  /**
+   * The first and the longest delay between connection attempts. Each actual delay is random, between half of the
+   * current value and all of it.
+   */
   readonly redialMsMin: number;
   readonly redialMsMax: number;
 }

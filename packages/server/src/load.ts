@@ -1,10 +1,10 @@
 const sampleMs = 5_000;
-/** The load is the mean of so many samples. */
+/** The load is the mean of this many samples. */
 const samplesMax = 3;
 
 /**
- * How busy a node is, from 0 to 1: the share of the last 15 s in which its event loop was at work, or that in which writes stood in line
- * for the disk, whichever is more. Whoever decides how many nodes there are looks at it.
+ * Measures how busy a node is, from 0 to 1, as an input for scaling decisions. The load is the fraction of the last 15
+ * s in which the event loop was active, or in which writes were queued for the disk, whichever is larger.
  */
 export class Load {
   readonly #activeMs: () => number;
@@ -13,7 +13,7 @@ export class Load {
   #queuedMs = 0;
   #queuedSinceMs: number | null = null;
 
-  /** `activeMs`: for how long the event loop has been at work since the start. */
+  /** `activeMs` returns the total time that the event loop has been active. */
   constructor(activeMs: () => number, nowMs: number) {
     this.#activeMs = activeMs;
     this.#last = { atMs: nowMs, activeMs: activeMs() };
@@ -23,7 +23,10 @@ export class Load {
     return this.#samples.reduce((sum, sample) => sum + sample, 0) / Math.max(1, this.#samples.length);
   }
 
-  /** So many batches are not on the disk yet; it writes one of them. */
+  /**
+   * Records the number of batches that are not durable yet. The disk writes one at a time, so any further ones are
+   * queued.
+   */
   setBatches(open: number, nowMs: number): void {
     if (open > 1) this.#queuedSinceMs ??= nowMs;
     else if (this.#queuedSinceMs !== null) {

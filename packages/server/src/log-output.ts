@@ -6,7 +6,7 @@ export type WriteBytes = (bytes: Uint8Array) => number;
 
 export interface LogOutputOptions {
   readonly write: WriteBytes;
-  /** Lines wait for a slow reader up to this size. */
+  /** The maximum bytes of log lines that are buffered for a slow reader. */
   readonly bufferBytes: number;
   /** Called once the output works again after lines were dropped. */
   readonly onRecovered: (dropped: number, reason: string) => void;
@@ -89,7 +89,8 @@ export function standardOutput(): WriteBytes {
   const { isTTY } = process.stdout;
   let fd = 1;
   try {
-    // Terminals stay blocking, and any process that shares a pipe can reset its mode. A new descriptor has its own.
+    // Node.js leaves terminals in blocking mode, and any process that shares a pipe can reset its mode. A new
+    // descriptor has its own mode.
     if (isTTY || fstatSync(fd).isFIFO())
       fd = openSync('/dev/fd/1', constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {

@@ -46,7 +46,7 @@ function setUp({ tickMs = 1_000_000 } = {}) {
   return { replica, loop, submitted, carriedOut, fatals, clockReads: () => clockReads };
 }
 
-/** One whole turn of the event loop. */
+/** Waits for one full iteration of the event loop. */
 const turn = () => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 
 test('all events of a turn share one flush and one reading of the clocks', async () => {
@@ -87,7 +87,7 @@ test('what a turn had no time for goes on in the next ones, after what came mean
   replica.flushesBehind = 3;
   loop.request(1, status);
   const seen: number[] = [];
-  // Asked for in a turn, it runs in the next one: as a message would that has come by then.
+  // A callback that is scheduled in one turn runs in the next, like a message that arrives in between.
   const look = () => setImmediate(() => void (seen.push(replica.flushes) < 6 && look()));
   look();
   await until('six turns', () => seen.length === 6);
@@ -99,7 +99,7 @@ test('an idle tick makes one tick and one flush and schedules nothing', async ()
   loop.start();
   await until('five ticks', () => replica.ticks >= 5);
   loop.stop();
-  // The start itself flushes once, for what the replica has to say before any event.
+  // `start` flushes once, for the effects that the replica has before any event.
   expect(replica.flushes - replica.ticks).toBeLessThanOrEqual(1);
   expect(replica.events).toEqual([]);
 });

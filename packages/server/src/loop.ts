@@ -23,37 +23,37 @@ export interface TurnLoopOptions {
   readonly storage: Pick<Storage, 'submit'>;
   readonly readClocks: ReadClocks;
   readonly tickMs: number;
-  /** One frame for one peer. */
+  /** Sends a turn's messages for one peer, as one frame. */
   readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
-  /** All responses of a turn, and the requests that began to wait for other regions. */
+  /** Delivers all responses of a turn, and reports the requests that began to wait for other regions. */
   readonly answer: (answers: Effects['answers'], parked: Effects['parked']) => void;
-  /** What the link to other regions is to carry. */
+  /** Passes the turn's cross-region traffic to the link. */
   readonly link: (effects: LinkEffects) => void;
   readonly onDirectory: (entries: readonly DirectoryEntry[]) => void;
   readonly onRegions: (entries: readonly RegionDirectoryEntry[]) => void;
-  /** Called once; the loop has stopped by then. */
+  /** Called at most once, after the loop has stopped. */
   readonly onFatal: (fatal: Fatal) => void;
 }
 
 /**
- * What can wait is done for so long in one turn, and then goes on in the next one. Heartbeats come every 50 ms; whoever asks for
- * little waits for a few turns.
+ * The time budget of one turn for work that can be deferred. The rest continues in the next turn. This keeps
+ * heartbeats, which are due every 50 ms, and small requests from waiting longer than a few turns.
  */
 const flushMsMax = 2;
 /** A node that has written within this time expects more messages, and collects them into one turn. */
 const writingMs = 100;
 
 /**
- * The turns of one node: events of the sockets, the disk and the clock go into the replica as they come; once per turn
- * of the event loop, after all of its events, what they came to is carried out. Thus one turn makes one storage batch
- * (group commit), one frame per peer and one per client. However much there is to do, a turn is short.
- *
- * Whatever the replica throws, and every failure of storage, stops the loop for good before anything else is sent.
+ * Drives the `Replica` of a node. Events from sockets, the disk and the clock are passed to the replica as they arrive.
+ * Once per iteration of the event loop (a *turn*), after all its events, the loop flushes the replica and performs the
+ * resulting effects. A turn therefore produces one storage batch (group commit), and one frame per peer and per client.
+ * A turn stays short under any load.
+ * An exception from the replica or a storage failure stops the loop permanently, before anything else is sent.
  */
 export class TurnLoop {
   readonly #options: TurnLoopOptions;
   readonly #replica: ReplicaLike;
-  /** Where the link to other regions tells what happens. */
+  /** The callbacks through which the link to other regions reports its events. */
   readonly linkEvents: LinkEvents = {
     receive: (from, frame) => this.#event((now) => this.#replica.receiveFrame(from, frame, now)),
     entries: (batch) => this.#event((now) => this.#replica.receiveEntries(batch, now)),
@@ -62,12 +62,12 @@ export class TurnLoop {
     rememberedBy: (region) => this.#event((now) => this.#replica.rememberedBy(region, now)),
     regionDown: (region) => this.#event((now) => this.#replica.regionDown(region, now)),
   };
-  /** The clocks as read by the first event of this turn; null between turns. */
+  /** The clocks as read by the first event of this turn, or null between turns. */
   #now: Now | null = null;
   #flushScheduled = false;
   #stopped = false;
   readonly #ticker: Ticker;
-  /** A tick was handed in since the last flush. */
+  /** True if the replica received a tick since the last flush. */
   #ticked = false;
   #turns = 0;
   #ticks = 0;
@@ -75,7 +75,7 @@ export class TurnLoop {
   #batchesOpen = 0;
   #lastBatchMs = Number.NEGATIVE_INFINITY;
   readonly load: Load = new Load(() => performance.eventLoopUtilization().active, performance.now());
-  /** From handing in a batch until it is on disk. */
+  /** The time from submitting a batch until it is durable. */
   readonly syncLatency: Latency = new Latency();
 
   constructor(options: TurnLoopOptions) {
@@ -109,14 +109,14 @@ export class TurnLoop {
     this.#schedule();
   }
 
-  /** Nothing more is sent or answered. */
+  /** Stops the loop. No further messages or responses are sent. */
   stop(): void {
     this.#stopped = true;
     this.#ticker.stop();
   }
 
   request(handle: RequestHandle, request: ClientRequest): void {
-    // This is #event without its two closures, because it runs for every request.
+    // This is `#event` without its two closures, because it runs for every request.
     if (this.#stopped) return;
     try {
       if (this.#now === null) this.#takeTicks((this.#now = this.#options.readClocks()), false);
@@ -131,16 +131,17 @@ export class TurnLoop {
     this.#event(() => this.#replica.cancel(handle));
   }
 
-  /** The asker of a watch has room for the next page of the current state. */
+  /** Requests a progress page from a `changes` watch. */
   watchProgress(handle: RequestHandle): void {
     this.#event(() => this.#replica.watchProgress(handle));
   }
 
+  /** Reports that the watcher has room for the next page of the current state. */
   watchReady(handle: RequestHandle): void {
     this.#event((now) => this.#replica.watchReady(handle, now));
   }
 
-  /** The region's cluster time, milliseconds, as far as the replica knows it. */
+  /** The replica's estimate of the region's cluster time, in milliseconds. */
   clusterNowMs(): number {
     return this.#replica.clusterNowMs(this.#now ?? this.#options.readClocks());
   }
@@ -169,7 +170,10 @@ export class TurnLoop {
     this.#event((now) => this.#replica.setStorageFull(full, now));
   }
 
-  /** What is applied goes to storage now: before a clean stop, so that the next start replays nothing, and for a backup. */
+  /**
+   * Submits the applied state to storage immediately. Used for a backup, and before a graceful shutdown so that the
+   * next start replays nothing.
+   */
   saveApplied(): void {
     this.#event((now) => this.#replica.saveApplied(now));
     this.#guard(() => this.#flush());
@@ -197,8 +201,8 @@ export class TurnLoop {
     this.#guard(() => {
       this.#now ??= this.#options.readClocks();
       this.#takeTicks(this.#now, true);
-      // An idle tick ends here: no callback is scheduled for it. If events of this turn are waiting for their flush,
-      // what the tick came to goes with them.
+      // An idle tick flushes here, without scheduling a callback. If a flush is already scheduled for this turn, it
+      // includes the tick's effects.
       if (!this.#flushScheduled) this.#flush();
     });
   }
@@ -241,18 +245,18 @@ export class TurnLoop {
       if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
       this.#carryOut(effects);
     }
-    // After the timers and sockets that are due by now: heartbeats are among them.
+    // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
     if (this.#replica.isBehind) this.#schedule();
     this.#ticker.settle(now.monoMs, this.#ticked);
     this.#ticked = false;
   }
 
   #carryOut({ batch, messages, answers, parked, directory, regions, link }: Effects): void {
-    // The disk first: it takes longest. The replica holds back whatever must not be sent before the disk is done.
+    // Start the disk write first, because it takes longest. The replica holds back every message that depends on it.
     if (batch !== null) this.#submit(batch.id, batch.writes);
     for (const [to, list] of messages) this.#options.send(to, list);
     if (directory !== null) this.#options.onDirectory(directory);
-    // A region is known to the link before something is sent to it.
+    // The link must know a region before anything is sent to it.
     if (regions !== null) this.#options.onRegions(regions);
     if (link !== null) this.#options.link(link);
     if (answers.length > 0 || parked.length > 0) this.#options.answer(answers, parked);

@@ -11,7 +11,7 @@ import type { Contact } from './peers/bootstrap-check.ts';
 import { peerProtocolVersion, type PeerHello } from './peers/handshake.ts';
 import { randomProcessId } from './random.ts';
 
-/** What the server needs of storage beyond the replica's port. */
+/** The replica's storage interface, plus the methods that only the server needs. */
 export type NodeStorage = Storage & Pick<FolderStorage, 'identity' | 'stats' | 'scrub' | 'pendingForMs'>;
 
 export interface Urls {
@@ -27,7 +27,7 @@ export interface NodeServerParts {
   readonly log: Logger;
   readonly logLinesDropped: () => number;
   readonly makeLink: MakeLink;
-  /** null: it speaks no TLS. */
+  /** Null if the node does not use TLS. */
   readonly certificates: LiveCertificates | null;
   readonly onFatal: (fatal: Fatal) => void;
 }
@@ -49,7 +49,7 @@ export function contactsOf({ node: own, peers }: ServerConfig): Contact[] {
   return peers.filter(({ node }) => node !== own).map(({ node, peerUrl }) => ({ node: nodeId(node), peerUrl }));
 }
 
-/** The configured addresses, or those at which the node listens. */
+/** The configured `advertise…` URLs, which default to the addresses that the node listens on. */
 export function advertisedUrls(
   { config, certificates }: NodeServerParts,
   { client, peer, admin }: { readonly client: Server; readonly peer: number; readonly admin: Server },

@@ -52,8 +52,8 @@ import type { Facts } from './admin/news.ts';
 export type { NodeStorage, Urls } from './node-parts.ts';
 
 /**
- * All parts of one node but its replica, which is made last, since it announces the addresses that listening has fixed.
- * Until then clients are refused.
+ * Owns and connects all components of a node except its `Replica`. The replica is created last, because it announces
+ * addresses that are known only once the ports are open. Until then, clients are rejected.
  */
 export class NodeServer {
   readonly #parts: NodeServerParts;
@@ -72,17 +72,17 @@ export class NodeServer {
   #replica: ReplicaLike | null = null;
   #loop: TurnLoop | null = null;
   #mesh: PeerMesh | null = null;
-  /** Asks the other voters whether this node may take part; null: it may, or nothing was asked yet. */
+  /** Checks with the other voters whether a node without data may start. Null if no check was started. */
   #bootstrapCheck: BootstrapCheck | null = null;
   readonly #standing: Standing;
-  /** It takes part, and waits for the data of a region that exists. */
+  /** True while the node has joined an existing region and is still catching up. */
   #joins = false;
   #links: LinkedRegions | null = null;
   #peerListener: PeerListener | null = null;
   #directory: readonly DirectoryEntry[] = [];
   #urls: Urls & FrontEndUrls = { clientUrl: '', peerUrl: '', adminUrl: '' };
   #stopped: Promise<void> | null = null;
-  /** What was told before the loop was there. */
+  /** Storage events that arrived before the loop was created. */
   #storageFull = false;
   #failure: unknown = null;
   #hasUnnamedRegions = false;
@@ -106,7 +106,7 @@ export class NodeServer {
       },
       { access: this.access, schemas, partitionCount: config.partitions, limits: config.limits },
     );
-    // Nobody is greeted or served before the loop is there.
+    // No client is accepted or served before the loop exists, so the fallback is never visible.
     const clusterNowMs = (): number => this.#loop?.clusterNowMs() ?? 0;
     const { partitions: partitionCount, clientLimits } = config;
     const origins = new Origins(config.allowedOrigins, {
@@ -170,7 +170,7 @@ export class NodeServer {
         return replica && loop && mesh && links && { replica, loop, mesh, links };
       },
       log,
-      // Supervisors ask for health, and have no certificates.
+      // Process supervisors run health checks on this port, and have no client certificates.
       tls: tls('none'),
       origins,
       requests: this.#requests,
@@ -215,12 +215,12 @@ export class NodeServer {
     });
   }
 
-  /** Who takes the connections of peers; null: nobody yet. */
+  /** The handler for incoming peer connections, or null if there is none yet. */
   get greeter(): Greeter | null {
     return this.#mesh ?? this.#bootstrapCheck;
   }
 
-  /** What this node tells its peers of itself, at the moment. */
+  /** The feature words that this node currently sends in its peer handshake. */
   get features(): readonly string[] {
     const version = `cluster-version=${releaseText(this.#replica?.clusterVersion ?? previousRelease)}`;
     const words = [...handshakeWords, version, ...this.#frontEnds.words, ...(this.#replica?.admissionWords() ?? [])];
@@ -229,7 +229,7 @@ export class NodeServer {
     return [...words, emptyWords.waits, ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : [])];
   }
 
-  /** Takes connections from other regions; null: none are taken, or not yet. */
+  /** Accepts connections from other regions. Null before the start, or if the link does not use the peer port. */
   get linkUpgrade(): Upgrade | null {
     return this.#links?.carrier.upgrade ?? null;
   }
@@ -246,13 +246,13 @@ export class NodeServer {
     return this.#urls;
   }
 
-  /** Asks the other voters whether a region can be made; until then the node neither votes nor serves. `lostBy`: it is known that it must not. */
+  /** Checks that the region is new, before this node votes or serves. `lostBy` is an earlier start's result. */
   bootstrapCheck(lostBy: string | null, events: BootstrapEvents): void {
     const reject = (absence: Absence): void => this.#standing.turnAway(absence);
     this.#bootstrapCheck = startBootstrapCheck(this.#parts, events, { lostBy, reject });
   }
 
-  /** Begins to take part. `onWhole`: the node joins a region, serves nobody until it has all that this had committed, and tells then. */
+  /** Starts the replica. With `onWhole`, the node is joining: it catches up, calls `onWhole`, and only then serves. */
   start(replica: ReplicaLike, onWhole: (() => Promise<void>) | null = null): void {
     const { config, storage, log, certificates, makeLink } = this.#parts;
     this.#bootstrapCheck?.stop();
@@ -306,7 +306,7 @@ export class NodeServer {
         },
         linksChanged: () => this.maintenance.announce(),
         fail: (cause) => loop.fail(cause),
-        // A member that was replaced is a stranger to those who were away meanwhile, and has all the same.
+        // After a replacement, a peer that was down may wrongly report that this node has lost its data.
         stranger: (by) => this.#standing.turnAway(lostFolder(config, by)),
       },
       random: cryptoRandom(),
@@ -337,13 +337,13 @@ export class NodeServer {
     this.#loop?.setStorageFull(full);
   }
 
-  /** Stops the node at once; see {@link Fatal}. */
+  /** Stops the node immediately; see {@link Fatal}. */
   fail(cause: unknown): void {
     this.#failure ??= cause;
     this.#loop?.fail(cause);
   }
 
-  /** The region goes on with this node alone; resolves when it does. */
+  /** Removes all other members from the region (`--sole-survivor`), and resolves when that is done. */
   async goOnAlone(): Promise<void> {
     const isStopped = (): boolean => this.#stopped !== null;
     this.maintenance.isRecovering = true;
@@ -351,25 +351,25 @@ export class NodeServer {
     this.maintenance.isRecovering = false;
   }
 
-  /** The same before there is a replica. */
+  /** Like {@link fail}, for errors that occur before the replica exists. */
   die(cause: unknown): void {
     if (this.#stopped === null) this.#die(fatalOf(cause));
   }
 
-  /** A planned stop: leadership goes to others, clients are answered and told to move, what is queued is made durable. */
+  /** Graceful shutdown: transfers leadership, drains and redirects clients, and makes queued writes durable. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
   }
 
-  /** Ends all connections without a word and closes storage: a start that failed, or a crash in a test. */
+  /** Drops all connections and closes the storage, after a failed start or to simulate a crash in tests. */
   async terminate(): Promise<void> {
     this.#stopped ??= Promise.resolve();
     this.#endConnections();
     await this.#parts.storage.close();
   }
 
-  /** Nobody is served before it is known who may do what. */
+  /** Loads the access rules, and only then starts to serve clients. */
   async #serve(): Promise<void> {
     await this.access.load(this.#requests, this.#parts.storage);
     const exposed = this.#exposure();

@@ -8,13 +8,16 @@ import { TestClient } from './testing/test-client.ts';
 import { until } from './testing/until.ts';
 
 const names = ['a', 'b', 'c'];
-/** `PROPERTY_SEED` sets it, and soak runs use fresh ones, with more rounds. */
+/** `PROPERTY_SEED` sets the seed. Soak runs use new seeds, and more rounds. */
 const seed = fc.readConfigureGlobal().seed ?? 1;
 const rounds = process.env['PROPERTY_SEED'] === undefined ? 6 : 24;
 const repeats = 4;
 const patienceMs = 30_000;
 
-/** Sends every operation `repeats` times per round. Some requests never end, so each round waits only until the node has read it. */
+/**
+ * Sends every operation `repeats` times per round. Some requests never complete, so each round waits only until the
+ * node has read them.
+ */
 async function sendNonsense(region: TestRegion, nonsense: Nonsense): Promise<void> {
   const clients = await Promise.all(region.running().map(({ server }) => TestClient.greeted(server.clientUrl)));
   let requestId = 0;

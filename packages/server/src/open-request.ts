@@ -9,7 +9,7 @@ import type { Rights } from './access/rights.ts';
 /** Receives responses. `tag` is the number that the owner gave to the request. */
 export interface RequestOwner {
   onAnswer(tag: number, answer: NodeAnswer): void;
-  /** The owner may have this many requests open in an admission queue. */
+  /** Grants the owner credit: it may have this many requests open in the admission queue. */
   onCredit?(queue: number, requests: number): void;
   /**
    * The client's own time limit, if the request's timeout only detects a missing quorum. That timeout then restarts whenever the
@@ -28,7 +28,10 @@ export class RequestSource {
   /** A connection orders its requests and receives credit. Other sources share their flows with all requests of their caller. */
   readonly isConnection: boolean;
   readonly open: LinkedList<OpenRequest> = new LinkedList();
-  /** The writes that wait for their validation, and then those that wait for queries of the node. */
+  /**
+   * The writes that wait for schema validation (`validating`), and those that wait for the node's own access queries
+   * (`held`).
+   */
   validating: HeldWrites | null = null;
   held: HeldWrites | null = null;
   #tagMax = -1;
@@ -59,17 +62,20 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   readonly source: RequestSource;
   readonly tag: number;
   readonly request: ClientRequest;
-  /** A delay by the rate limit moves this time, so that it counts neither as load nor against the timeout. */
+  /**
+   * The arrival time. It is reset after a delay by the rate limit, so that the delay counts neither as load nor against
+   * the timeout.
+   */
   arrivedMs: number;
-  /** Filters the responses for the caller; null if it may see everything. */
+  /** Filters the responses for the caller. Null if the caller may see everything. */
   show: Show | null = null;
   /** The caller's rights when the request was passed on, if `show` needs them. */
   admittedRights: Rights | null = null;
-  /** An administrative operation that reached the replica. The audit log records its result. */
+  /** True for an administrative operation that reached the replica. The audit log records its result. */
   isAudited = false;
   /** The node's own requests that this one waits for. */
   queries: readonly RequestHandle[] | null = null;
-  /** Its response passes the `ResponsePacer`. */
+  /** True if the response goes through the `ResponsePacer`. */
   isPaced = false;
   waitingBytes = 0;
   flow: Flow<OpenRequest> | null = null;
@@ -101,7 +107,7 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
     return Math.min(deadlineMs, timeoutMs + Math.max(0, this.flow.queue.progressMs - this.arrivedMs));
   }
 
-  /** A retried write is never rejected, because only the log can tell its client what became of the earlier attempt. */
+  /** A retried write is never rejected, because only the log can determine the outcome of the earlier attempt. */
   get rejectAfterMs(): number | null {
     return this.request.id?.retry === true ? null : this.timeoutMs;
   }

@@ -95,7 +95,7 @@ test.each([
 });
 
 describe('every port of a node', () => {
-  /** The status that the handshake is refused with; 101 if it is not. */
+  /** The HTTP status that rejects the WebSocket handshake, or 101 if it succeeds. */
   async function connecting(url: string, origin: string | undefined): Promise<number> {
     const socket = new WebSocket(url, origin === undefined ? {} : { origin });
     const status = await Promise.race([

@@ -3,21 +3,25 @@ import { isIP } from 'node:net';
 import type { RegionStatus } from '@skerry/replica';
 
 /**
- * Who sends a request, as its browser tells: a web page that was served elsewhere and is `listed` or `foreign`; or `own`: a
- * page of this very address, or no page at all.
+ * The origin of a request, according to its browser headers:
+ * - `own`: a page served from this same address, or a client that is not a browser.
+ * - `listed`: a page from another origin that is allowed.
+ * - `foreign`: a page from any other origin.
  */
 export type Sender = 'own' | 'listed' | 'foreign';
 
-/** Whoever invents origins cannot fill the log with them. */
+/** The maximum number of distinct rejections that are logged, so that made-up origins cannot flood the log. */
 const toldMax = 100;
 
-/** What is looked at; a request of Node has it. */
+/** The parts of Node.js's `IncomingMessage` that the origin check needs. */
 export interface Asked {
   readonly headers: IncomingMessage['headers'];
   readonly socket: { readonly localAddress?: string | undefined; readonly localPort?: number | undefined };
 }
 
-/** The origin as browsers write it; null: it is none that can be listed. `*` stands for all. */
+/**
+ * Normalizes an origin to the form that browsers send. Returns null if it is not a valid origin. `*` means all origins.
+ */
 export function readOrigin(text: string): string | null {
   if (text === '*') return text;
   if (!/^[a-z][a-z0-9+.-]*:\/\/[^/?#@*\s]+\/?$/i.test(text) || !URL.canParse(text)) return null;
@@ -26,21 +30,23 @@ export function readOrigin(text: string): string | null {
 }
 
 /**
- * Which web pages may use this node. Any page that somebody opens can send requests to whatever that person's machine
- * reaches, a cluster on loopback included; only the browser's word tells them from programs.
+ * Decides which web pages may use this node (CORS and CSRF protection). Any page that a user opens can send requests to
+ * every address that the user's machine reaches, including a cluster on loopback. Only the browser's headers
+ * distinguish such requests from other clients.
  */
 export class Origins {
   #listed: ReadonlySet<string>;
   readonly #onForeign: (why: string) => void;
   readonly #consoles: () => readonly string[];
   #trustsMachine: boolean;
-  /** Reasons that were told. */
+  /** The rejection reasons that were already reported. */
   readonly #told = new Set<string>();
 
   /**
-   * `allowed`: as {@link readOrigin} writes them. `onForeign` is told once of each page that is turned away, of which its browser
-   * says nothing. `consoles`: origins of the pages that nodes of this cluster serve. `trustsMachine`: pages that this very machine
-   * serves are let in, too, as developers have them; default true.
+   * - `allowed`: the allowed origins, normalized by {@link readOrigin}.
+   * - `onForeign`: called once per rejected origin, because the browser does not show the page the reason.
+   * - `consoles`: the origins of the consoles that this cluster's nodes serve.
+   * - `trustsMachine`: also allow pages served from loopback addresses, as in development. Default: true.
    */
   constructor(
     allowed: readonly string[],
@@ -60,7 +66,7 @@ export class Origins {
     this.#trustsMachine = trustsMachine;
   }
 
-  /** Settings changed: from now on these are listed. */
+  /** Replaces the allowed origins after the settings were reloaded. */
   allow(allowed: readonly string[], { trustsMachine }: { readonly trustsMachine: boolean }): void {
     this.#listed = new Set(allowed);
     this.#trustsMachine = trustsMachine;
@@ -81,13 +87,13 @@ export class Origins {
     if (origin === undefined) {
       if (this.#listed.has('*')) return 'own';
       if (isOfBrowser(request) && this.#isRenamed(request)) return 'foreign';
-      // An image or a script of another site. Who follows a link sees the answer alone.
+      // Reject images and scripts that another site embeds. Allow navigation, because only the user sees that response.
       return (site === 'cross-site' || site === 'same-site') && mode !== 'navigate' ? 'foreign' : 'own';
     }
     if (this.#listed.has('*') || this.#listed.has(origin) || this.#isOfMachine(origin)) return 'listed';
     if (site === 'same-origin') return 'own';
     const { host, 'x-forwarded-host': asked } = request.headers;
-    // Proxies often pass the name on without its port.
+    // Proxies often forward the host name without its port.
     const own = [origin, origin.replace(/:\d+$/, '')].map((text) => text.replace(/^.*:\/\//, ''));
     const isSame = [host, asked].some((name) => typeof name === 'string' && own.includes(name.toLowerCase()));
     if (isSame && !this.#isRenamed(request)) return 'own';
@@ -99,8 +105,9 @@ export class Origins {
   }
 
   /**
-   * A page can have its own name point to 127.0.0.1 once it is loaded (DNS rebinding), and is of the same origin then as the
-   * node. It asks the node's port by that name; a proxy on this machine asks for pages of another port.
+   * Detects DNS rebinding: a loaded page points its own host name at 127.0.0.1, and then has the same origin as the
+   * node. Its `Host` header has that name with the node's port. A request through a proxy on this machine names the
+   * proxy's port instead.
    */
   #isRenamed({ headers: { host = '' }, socket }: Asked): boolean {
     const name = hostOf(`http://${host}`);
@@ -115,26 +122,29 @@ export class Origins {
   }
 }
 
-/** Where the nodes of these regions serve their consoles, which ask the other nodes, too. */
+/**
+ * The origins of the consoles that the nodes of these regions serve. A console also sends requests to the other nodes.
+ */
 export function consolesOf(regions: readonly Pick<RegionStatus, 'state' | 'nodes'>[]): string[] {
   const nodes = regions.flatMap((region) => (region.state === 'evicted' ? [] : region.nodes));
   return nodes.flatMap(({ adminUrl }) => (URL.canParse(adminUrl) ? [new URL(adminUrl).origin] : []));
 }
 
-/** Why it is refused. */
+/** The reason for rejecting a request from a foreign origin. */
 export function foreignPage({ headers: { origin, host } }: Pick<Asked, 'headers'>): string {
   return `the request comes from a web page at ${origin ?? host ?? 'another site'}, which is not listed in allowedOrigins`;
 }
 
 /**
- * Browsers always name languages; a page can change them, but not leave them out. So does the `fetch` of Node, which also says
- * its mode without the site, as no browser does.
+ * Detects a browser that sends no `Sec-Fetch-*` headers. Browsers always send `Accept-Language`, which a page can
+ * change but not omit. Node.js's `fetch` sends it too, but adds `Sec-Fetch-Mode` without `Sec-Fetch-Site`, which no
+ * browser does.
  */
 function isOfBrowser({ headers }: Asked): boolean {
   return headers['accept-language'] !== undefined && headers['sec-fetch-mode'] === undefined;
 }
 
-/** The host of an address without its port; '' if it is none. */
+/** The host of a URL without its port, or '' if the URL is invalid. */
 function hostOf(url: string): string {
   return URL.canParse(url) ? new URL(url).hostname.replace(/^\[|\]$/g, '') : '';
 }

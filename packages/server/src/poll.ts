@@ -8,8 +8,8 @@ export async function pollUntil(isDone: () => boolean, msMax: number): Promise<v
 const removedDrainMsMax = 100;
 
 /**
- * Waits until a stopping node has no open calls, for at most `msMax`. A client retries elsewhere only when that wait ends, so it ends
- * early on a node that was removed. The node may learn of its removal during the wait.
+ * Waits until a stopping node has no open calls, for at most `msMax`. A client retries on another node only after this
+ * wait, so the wait is cut short on a node that was removed. The node may learn of its removal during the wait.
  */
 export async function untilDrained(isDrained: () => boolean, msMax: number, isRemoved?: () => boolean): Promise<void> {
   const deadlineMs = performance.now() + msMax;

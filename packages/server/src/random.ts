@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { SeededRandom } from '@skerry/base';
 
-/** Chance of this process: another sequence at every start. */
+/** A pseudorandom generator with a cryptographically random seed, so that each start has a different sequence. */
 export function cryptoRandom(): SeededRandom {
   return new SeededRandom(randomBytes(6).readUIntBE(0, 6));
 }
 
-/** Names one start of this node for its peers. */
+/** Identifies one run of this node's process to its peers. */
 export function randomProcessId(): string {
   return randomBytes(8).toString('hex');
 }

@@ -23,7 +23,7 @@ function entry(region: RegionId, change: Partial<RegionDirectoryEntry> = {}): Re
   return { region, self: false, evicted: false, nodes: [], urls: [`ws://${region}:1`], ...change };
 }
 
-/** A link that writes down what it is told. */
+/** A link that records the calls that it receives. */
 function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; events: () => LinkEvents } {
   const told: unknown[] = [];
   const heard: unknown[] = [];
@@ -162,7 +162,7 @@ test('the peer listener takes links under their own path, and says what it is to
   ]);
 });
 
-/** Two regions, of which the second was told of the first. */
+/** Starts two regions. Only the second is configured with the address of the first. */
 async function startTwo(): Promise<readonly [TestRegion, TestRegion]> {
   const first = await TestRegion.start(['a1', 'a2', 'a3'], { region: 'region-1', regions: 'region-2' });
   regions.push(first);
@@ -178,7 +178,7 @@ const linked = async (region: TestRegion, name: string): Promise<boolean> => {
   return links.length > 0 && links.every(({ up }) => up);
 };
 
-/** Asks until it is so. */
+/** Polls until `fact` is true. */
 async function eventually(what: string, fact: () => Promise<boolean>): Promise<void> {
   const deadlineMs = performance.now() + 10_000;
   while (!(await fact())) {

@@ -6,12 +6,12 @@ import type { ServerConfig } from './config.ts';
 import type { MakeLink, NodeLink } from './links/node-link.ts';
 import { VersionGate } from './links/version-gate.ts';
 
-/** Is there a log in links of this kind? Told to the replica before the link is made. */
+/** True if the configured kind of link stores region logs itself. The replica needs this before the link is created. */
 export function linkHasLog({ link }: ServerConfig): boolean {
   return link === 'nats';
 }
 
-/** Each kind is loaded only where it is used: the client of NATS takes 15 MB of memory. */
+/** Imports only the configured kind of link, because the NATS client takes 15 MB of memory. */
 export async function loadLink(config: ServerConfig): Promise<MakeLink> {
   switch (config.link) {
     case 'direct':
@@ -24,7 +24,10 @@ export async function loadLink(config: ServerConfig): Promise<MakeLink> {
   }
 }
 
-/** How this node stands to the other regions: hands effects to the link, and remembers what it told. */
+/**
+ * This node's connection to the other regions. Passes the replica's effects to the link, and tracks which regions are
+ * up, rejected or disconnected by fault injection.
+ */
 export class LinkedRegions {
   readonly carrier: NodeLink;
   readonly gate: VersionGate;
@@ -66,7 +69,7 @@ export class LinkedRegions {
   }
 
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
-    // Those that were evicted too: one that lives must hear of that, and say so.
+    // Include evicted regions: one that is still running must learn of its eviction, so that it can rejoin.
     const others = entries.filter(({ self }) => !self);
     this.#known = others.map(({ region }) => region);
     const isStranded = entries.some(({ stranded }) => stranded === true);
@@ -86,7 +89,7 @@ export class LinkedRegions {
       if (!this.#rejections.has(region)) this.#log.info({ region }, 'accepted a region that was upgraded');
   }
 
-  /** All that are linked, and whether they are up. */
+  /** All linked regions, and whether each is up. */
   describe(): { readonly region: RegionId; readonly up: boolean; readonly via: string | null }[] {
     return this.#known.map((region) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
   }
@@ -121,7 +124,10 @@ export class LinkedRegions {
   }
 }
 
-/** The nodes that the region tells of first; what was configured for it also, should it have moved as a whole. */
+/**
+ * The addresses of a region: first those that the region announced, then the configured ones, in case all its nodes
+ * have moved.
+ */
 export function contactsOf({ region, nodes, urls, isEstablished }: RegionDirectoryEntry): RegionContacts {
   return {
     region,

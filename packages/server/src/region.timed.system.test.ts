@@ -19,7 +19,7 @@ async function start(options: Readonly<Record<string, unknown>> = {}): Promise<T
   return region;
 }
 
-/** Every member has told the region its addresses and its incarnation. */
+/** Waits until every member has announced its addresses and its incarnation. */
 async function untilAnnounced(region: TestRegion): Promise<void> {
   const client = await TestClient.greeted(region.running()[0]?.server.clientUrl ?? '');
   const told = () => [...client.of('welcome'), ...client.of('members')].at(-1)?.members ?? [];
@@ -73,7 +73,7 @@ test('a state far beyond what may wait unread is watched whole, by WebSocket and
   }
   expect(new Set([...text.matchAll(/"key":"([^"]+)"/g)].map(([, key]) => key))).toEqual(new Set(keys));
   await reader?.cancel();
-  // Ten megabytes to three disks and back: seconds where other tests run beside it.
+  // Writing 10 MB to three disks and reading it back takes seconds while other tests run.
 }, 30_000);
 
 test('a node serves with the access rules that it knew last where others hold them, and are away', async () => {
@@ -138,7 +138,8 @@ test('a leader that is cut off is replaced, takes quorum-less writes, and joins 
   await region.order(leader, '/chaos/heal', {});
   await region.untilLed();
   expect(await region.get(leader, 'k')).toBe('majority');
-  // The node that holds it first: it promotes it before it serves. The others may be asked before they have heard of it.
+  // Read from the node that has the pending write first: it promotes the write before it responds. The others may not
+  // have it before then.
   for (const name of [leader, ...others]) expect(await region.get(name, 'weak')).toBe('w');
 });
 
@@ -177,7 +178,7 @@ test('a node that lost its folder is refused under its name until the members ta
   await region.untilReady(lost);
   expect(await region.get(lost, 'k', 'consistent=false')).toBe('v');
 
-  // Its first flags again: what has joined does not make the cluster of old anew.
+  // Restart with the original flags: a node that has joined must not bootstrap the region again.
   await region.kill(lost);
   await region.startNode(lost, { bootstrap: names });
   await region.untilLed();

@@ -61,7 +61,7 @@ describe('a reload', () => {
       'settings reloaded: allowedOrigins, bootstrapToken, logLevel',
       'these changed settings require a restart: partitions',
     ]);
-    // Whatever the level is.
+    // Audit entries are logged at any log level.
     parts.access.audit.tell('anna', 'looked');
     expect(lines).toHaveLength(3);
   });

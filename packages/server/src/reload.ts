@@ -6,25 +6,28 @@ import { describeConfig, type ServerConfig } from './config.ts';
 import { exposureOf } from './exposure.ts';
 import type { Origins } from './origins.ts';
 
-/** The parts of a node that hold on to settings which may change while it runs. */
+/** The components of a node that use reloadable settings. */
 export interface LiveParts {
-  /** Limits are read here whenever they are needed, so they change in place. */
+  /** Components read their limits from this object on each use, so a reload modifies it in place. */
   readonly config: ServerConfig;
   readonly log: Logger;
-  /** null: the node speaks no TLS. */
+  /** Null if the node does not use TLS. */
   readonly certificates: LiveCertificates | null;
   readonly access: NodeAccess;
   readonly origins: Origins;
 }
 
-/** Names of settings, limits as `clientLimits.pingMs`. */
+/** The names of changed settings. Members of a group have the form `clientLimits.pingMs`. */
 export interface SettingChanges {
+  /** The settings that were applied. */
   readonly taken: readonly string[];
-  /** They differ, and need a restart. */
+  /** The settings that keep their old value until a restart. */
   readonly kept: readonly string[];
 }
 
-/** Takes up what `read` finds, as far as a running node can. What cannot be used changes nothing. The log says what became of it. */
+/**
+ * Applies the reloadable settings that `read` returns, and logs the result. An invalid configuration changes nothing.
+ */
 export async function reload(parts: LiveParts, read: () => Promise<ServerConfig>): Promise<void> {
   const { config, log, certificates, access, origins } = parts;
   let next: ServerConfig;
@@ -37,7 +40,7 @@ export async function reload(parts: LiveParts, read: () => Promise<ServerConfig>
   const { taken, kept } = takeOver(config, next);
   origins.allow(config.allowedOrigins, { trustsMachine: isOpen(config) });
   void certificates?.look();
-  // Whoever raises or lowers the level sees in the log of either that it was done.
+  // Log this at `info` whatever the level is, so that a change of the level in either direction is confirmed.
   const text = taken.length === 0 ? 'settings reloaded: nothing changed' : `settings reloaded: ${taken.join(', ')}`;
   log.child({}, log.level === 'silent' ? {} : { level: 'info' }).info(text);
   log.level = config.logLevel;
@@ -47,12 +50,15 @@ export async function reload(parts: LiveParts, read: () => Promise<ServerConfig>
   if (exposed !== null) log.warn(`INSECURE: ${exposed}`);
 }
 
-/** Nobody asks who calls, so pages that developers serve on this machine may call, too. */
+/**
+ * True if the node has no TLS, bootstrap token or `secure` setting. Such a node also allows web pages served from
+ * loopback addresses.
+ */
 export function isOpen({ tlsCert, bootstrapToken, secure }: ServerConfig): boolean {
   return tlsCert === null && bootstrapToken === null && !secure;
 }
 
-/** Changes of `config` what may change while a node runs. */
+/** Copies the reloadable settings from `next` into `config`, and reports all differences. */
 export function takeOver(config: ServerConfig, next: ServerConfig): SettingChanges {
   const taken: string[] = [];
   const kept: string[] = [];
@@ -74,6 +80,6 @@ export function takeOver(config: ServerConfig, next: ServerConfig): SettingChang
 interface Setting {
   readonly name: string;
   readonly reloads: boolean;
-  /** As it is written; default: the name. */
+  /** The name to report. Default: `name`. */
   readonly path?: string;
 }

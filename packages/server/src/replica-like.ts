@@ -1,9 +1,9 @@
 import type { Now, Replica } from '@skerry/replica';
 
-/** What the server needs of a replica; tests put a scripted one in its place. */
+/** The part of `Replica` that the server uses. Tests substitute a scripted implementation. */
 export type ReplicaLike = Omit<Replica, 'partitionsForTests' | 'assertNoMissedWakeUp'>;
 
-/** Reads both clocks. */
+/** Reads the wall clock and the monotonic clock. */
 export type ReadClocks = () => Now;
 
 export function readClocks(): Now {

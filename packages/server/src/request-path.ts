@@ -1,4 +1,6 @@
-/** A request may name the whole address, as to a proxy: `GET http://host:port/path`. */
+/**
+ * Strips the scheme and host from a request target in absolute form, as sent to a proxy: `GET http://host:port/path`.
+ */
 export function originForm(url: string): string {
   const rest = url.replace(/^https?:\/\/[^/?#]*/i, '');
   return rest === url || rest.startsWith('/') ? rest : `/${rest}`;

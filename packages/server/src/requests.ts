@@ -89,7 +89,10 @@ export class OpenRequests {
   readonly #target: RequestTarget;
   readonly #options: OpenRequestsOptions;
   readonly #open = new NumberTable<OpenRequest>();
-  /** Each queue of the protocol is followed by its patient queue. */
+  /**
+   * The admission queues, indexed by `indexOf`. Each queue of the protocol is followed by its *patient* queue, which
+   * holds reads and never sheds them early.
+   */
   readonly #queues: AdmissionQueue<OpenRequest>[] = [];
   readonly #pacer = new ResponsePacer<OpenRequest>({
     nowMs: () => this.#options.nowMs(),
@@ -98,7 +101,7 @@ export class OpenRequests {
       if (open.phase !== 'done') this.#respond(open, answer, nowMs);
     },
   });
-  /** HTTP requests have no lasting connection, so all those of one caller count as one client. */
+  /** HTTP requests have no lasting connection, so all requests of one caller count as one client. */
   readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
   readonly #watches = new WatchRights((watch) => this.#restart(watch));
   readonly #changes = new OpenChanges();
@@ -111,7 +114,7 @@ export class OpenRequests {
       this.#enqueue(open);
     },
   });
-  /** From the request to its response, by operation. Watches have none. */
+  /** The time from request to response, by operation. Watches are not measured. */
   readonly latencies: Latencies = new Latencies();
   readonly queueTime: Latency = new Latency();
   /** Calls that admission control rejected, by where they waited: `node` or `client`. */
@@ -155,7 +158,10 @@ export class OpenRequests {
     return handle;
   }
 
-  /** Opens a request with one response. `cancel` leaves the promise pending, and `end` resolves it in the replica's place. */
+  /**
+   * Opens a request with one response. `cancel` leaves the promise pending, and `end` cancels the request and resolves
+   * the promise with the given response.
+   */
   ask(
     request: ClientRequest,
     caller: Caller | null,
@@ -189,7 +195,7 @@ export class OpenRequests {
     this.rejections.set(where, (this.rejections.get(where) ?? 0) + count);
   }
 
-  /** The access rules changed: watches whose visible keys changed send the state again, or fail. */
+  /** Call this when the access rules have changed. Watches whose visible keys changed send the state again, or fail. */
   rulesChanged(): void {
     this.#watches.review();
     for (const handle of this.#changes.handles()) this.#endIfRefused(handle);
@@ -200,7 +206,7 @@ export class OpenRequests {
     if (this.#open.has(handle)) this.#target.watchProgress?.(handle);
   }
 
-  /** The watcher has room for the next page of the current state. */
+  /** Reports that the watcher has room for the next page of the current state. */
   watchReady(handle: RequestHandle): void {
     if (this.#open.has(handle)) this.#target.watchReady(this.#watches.replicaHandleOf(handle));
   }
@@ -384,7 +390,7 @@ export class OpenRequests {
     this.#target.request(replicaHandle, judged.request);
   }
 
-  /** Returns true if the `changes` watch was ended because its caller may no longer have it. */
+  /** Ends a `changes` watch if its caller has lost access, and returns true if it did. */
   #endIfRefused(handle: RequestHandle): boolean {
     const refusal = this.#changes.refusalOf(handle);
     if (refusal === null) return false;
@@ -393,7 +399,7 @@ export class OpenRequests {
     return true;
   }
 
-  /** The owner must learn the handle before the response. */
+  /** Responds asynchronously, because the owner must receive the handle before the response. */
   #respondSoon(handle: RequestHandle, answer: Answer): void {
     queueMicrotask(() => this.deliver([{ handle, answer }]));
   }
@@ -403,7 +409,8 @@ export class OpenRequests {
     const { caller, owner } = open.source;
     const { kind } = open.request.operation;
     const rights = caller?.rights() ?? null;
-    // A token can expire at any time. Filtering by no rights would skip events or keys silently, so only a change reports its outcome.
+    // A token can expire at any time. Filtering with no rights would silently skip events or keys, so fail the request.
+    // Only a write or an administrative change still reports its outcome.
     if (caller !== null && rights === null && answer.kind !== 'error' && !isChange(open)) {
       if (answer.kind === 'watch' || answer.kind === 'changes')
         this.#target.cancel(this.#watches.replicaHandleOf(handle));
@@ -416,7 +423,7 @@ export class OpenRequests {
       if (kind === 'watch') this.#watches.remove(handle);
       this.latencies.observe(kind, nowMs - open.arrivedMs);
       const meter = caller?.meter() ?? null;
-      // Refusals and renewals can arrive at any rate, so a debt for them would never be paid off.
+      // Errors and renewals can occur at any rate, so charging their bytes would create a debt that is never paid off.
       if (meter?.countsBytes === true && answer.kind !== 'error' && overLimitOf(open.request.operation) !== 'serve')
         meter.spend(answerBytes(answer));
     }
@@ -450,7 +457,10 @@ function indexOf(queue: number, isPatient: boolean): number {
   return 2 * queue + Number(isPatient);
 }
 
-/** A connection's read must not overtake its waiting writes. One with many reads open needs credit, and sheds its own backlog. */
+/**
+ * True if a read may use the patient queue. A connection's read must not overtake its queued writes. A connection with
+ * many open reads needs credit, and sheds its own backlog.
+ */
 function mayBePatient({ isConnection, flows }: RequestSource, queue: number): boolean {
   if (!isConnection) return true;
   const reads = flows[indexOf(queue, true)];
@@ -458,14 +468,20 @@ function mayBePatient({ isConnection, flows }: RequestSource, queue: number): bo
   return openCount < creditMin && (flows[indexOf(queue, false)]?.waiting.size ?? 0) === 0;
 }
 
-/** A consistent read that fell back to the node's own state does not show that others will complete. */
+/**
+ * True if the response shows that the queue is making progress. A consistent read that fell back to the node's local
+ * state does not.
+ */
 function isProgress({ operation }: ClientRequest, answer: NodeAnswer): boolean {
   if (answer.kind === 'error' || ('timeout' in answer && answer.timeout)) return false;
   const isFallback = operation.kind === 'range' && operation.orStale === true && answer.kind === 'range';
   return !isFallback || answer.summary?.hasLeader === true;
 }
 
-/** A closing client sends an acknowledgement and does not wait for it, so it runs until its deadline. */
+/**
+ * A closing client sends an acknowledgement and does not wait for the response, so that request runs until its
+ * deadline.
+ */
 function outlivesOwner({ operation, timeoutMs }: ClientRequest): boolean {
   return operation.kind === 'resolve' && timeoutMs !== null && parseTicket(operation.ticket)?.acknowledges === true;
 }

@@ -28,20 +28,23 @@ import { linkHasLog, loadLink } from './region-link.ts';
 import { reload } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
 
-/** A node that takes part. */
+/** A node that has started. */
 export interface RunningServer extends Urls, FrontEndUrls {
   status(): NodeStatus;
-  /** Takes up those settings that may change while it runs, as far as `read` finds others; see {@link reload}. */
+  /** Applies the reloadable settings that `read` returns; see {@link reload}. */
   reload(read: () => Promise<ServerConfig>): Promise<void>;
-  /** Keeps serving until a stop would cost no quorum, for at most `stopWaitMsMax`. */
+  /** Keeps serving until no partition would lose its quorum without this node, for at most `stopWaitMsMax`. */
   untilSafeToStop(): Promise<void>;
-  /** A planned stop, so that no client call fails: hands over leadership, answers what is open, makes durable what is queued. */
+  /**
+   * Shuts down gracefully, so that no client call fails: transfers leadership, finishes open requests, and makes queued
+   * writes durable.
+   */
   stop(): Promise<void>;
-  /** Ends everything without a word, as a crash would; what was acknowledged is on disk. */
+  /** Stops abruptly, like a crash. Acknowledged writes are on disk. */
   kill(): Promise<void>;
 }
 
-/** What a test puts in place of the real parts. */
+/** Components that a test can replace. */
 export interface ServerParts {
   readonly version?: string;
   readonly log?: Logger;
@@ -50,24 +53,31 @@ export interface ServerParts {
 }
 
 /**
- * What an operator knows of a start, and no node can:
+ * A recovery flag for one start. It states a fact that the operator knows and no node can determine:
  *
- * - `newRegion`: the region is made without those voters that could not be asked whether it exists.
- * - `soleSurvivor`: the region goes on with what this node has, and with no other member.
- * - `restored`: the folders of all nodes of the region are backups; it writes under new names.
+ * - `newRegion`: create the region without checking whether it exists on the other voters.
+ * - `soleSurvivor`: continue the region with this node's data, and remove all other members.
+ * - `restored`: the data directories of all nodes in the region were restored from backups, so the region uses new
+ *   writer IDs.
  */
 export type StartOrder = 'newRegion' | 'soleSurvivor' | 'restored';
 
 export interface ServerEvents {
-  /** The node has stopped at once and answers nothing more: its process must end with `fatal.exitCode`. */
+  /** Called when the node has stopped after a fatal error. Its process must exit with `fatal.exitCode`. */
   readonly onFatal: (fatal: Fatal) => void;
-  /** What the operator told this start alone. Default: nothing. */
+  /** The operator's recovery flag for this start. Default: none. */
   readonly order?: StartOrder | null;
 }
 
 /**
- * Opens the data folder, listens, and takes part. `config` is the node's own from now on. Rejects with `CertificateError` before anything is changed, with `StorageOpenError` or `StorageCorruptError` when the
- * folder cannot be used, with `FolderSettingsError` when it is another node's, and with the operating system's error when a port cannot be had; nothing is left open then.
+ * Opens the data directory and the ports, and starts the node. The node takes ownership of `config`, and modifies it on
+ * a reload.
+ *
+ * On failure, nothing is left open, and the promise rejects with:
+ * - `CertificateError`, before anything is changed
+ * - `StorageOpenError` or `StorageCorruptError`, if the data directory is unusable
+ * - `FolderSettingsError`, if the data directory belongs to another node or does not fit `order`
+ * - the operating system's error, if a port cannot be opened
  */
 export async function startServer(
   config: ServerConfig,
@@ -182,7 +192,9 @@ export async function startServer(
   }
 }
 
-/** Carries out the operator's order, if there is one. */
+/**
+ * Reads the node's membership state from the data directory, and applies the operator's recovery flag, if there is one.
+ */
 async function pastOf(config: ServerConfig, storage: NodeStorage, order: StartOrder | null): Promise<Past> {
   const stored = readPast(storage, storage.identity.replica, config.join);
   const past: Past = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
@@ -217,7 +229,7 @@ function noNewRegion({ join, dataFolder }: ServerConfig): string {
     : `${dataFolder} contains data of the region: --new-region is only for nodes that have lost their data. Start without it.`;
 }
 
-/** What storage told before the server was there. */
+/** Storage events that arrive before the server can handle them. */
 interface EarlyEvents {
   full: boolean;
   problem: Error | null;

@@ -3,7 +3,7 @@ import { clientId, type ClientId } from '@skerry/base';
 import { isLargeResult, type Ticket } from '@skerry/protocol';
 import type { Answer, WriteId } from '@skerry/replica';
 
-/** All sessions are replaced after this long, so that none is used that the region has forgotten. */
+/** All sessions are replaced after this time, so that none is used after the region has expired it. */
 const ageMsMax = 3_600_000;
 /** A large result waits this long for the session's next write, which acknowledges it for free. */
 const acknowledgeAfterMs = 1_000;
@@ -12,19 +12,22 @@ const acknowledgeAfterMs = 1_000;
 export interface SessionGroup {
   readonly partition: number;
   readonly caller: string;
-  /** Quorum-less writes stay apart: while they are pending, the ticket of a later write could be altered to fence them. */
+  /**
+   * Quorum-less writes use separate sessions: while they are pending, the ticket of a later write could be altered to
+   * fence them.
+   */
   readonly consistent: boolean;
 }
 
 /** A write of a caller without a session, until it has a response. */
 export interface PooledWrite {
   readonly id: WriteId;
-  /** Call once. `answer` is null if the caller has gone. */
+  /** Call this once. `answer` is null if the caller has disconnected. */
   end(answer: Answer | null): void;
 }
 
 export interface SessionPoolOptions {
-  /** The region's cluster time, in whole milliseconds. */
+  /** The region's cluster time in milliseconds, as an integer. */
   readonly clusterNowMs: () => number;
   /** Discards the results of a session below this unused sequence number. */
   readonly acknowledge: (next: Omit<Ticket, 'region'>) => void;
@@ -43,7 +46,10 @@ interface Session {
  */
 export class SessionPool {
   readonly #options: SessionPoolOptions;
-  /** By group. The most recently used session is reused first, so light traffic touches few session records. */
+  /**
+   * Idle sessions, by group. The most recently used session is reused first, so light traffic touches few session
+   * records.
+   */
   readonly #idle = new Map<string, Session[]>();
   #sinceMs = 0;
 

@@ -8,7 +8,7 @@ beforeEach(() =>
 );
 afterEach(() => vi.useRealTimers());
 
-/** An owner as the turn loop is one; `rest` is what its node says. */
+/** Simulates the turn loop that owns a ticker. `owner.rest` is the value that `restTicks` returns. */
 function setUp() {
   const owner = { rest: 0, wakeUps: 0, ticks: 0, log: [] as number[] };
   const take = (byTimer: boolean): void => {
@@ -20,7 +20,7 @@ function setUp() {
   };
   const ticker = new Ticker({ tickMs, onDue: () => take(true), restTicks: () => owner.rest });
   ticker.start();
-  /** Something else happens. */
+  /** Simulates an event other than the timer. */
   const event = (): void => take(false);
   return { owner, ticker, event };
 }

@@ -1,32 +1,39 @@
-/** Ticks in a row, about, that nothing was to do in before the node rests: who comes and goes is not worth it. */
+/**
+ * The node starts to rest after about this many consecutive idle ticks. Switching timers for shorter pauses is not
+ * worth the cost.
+ */
 const calmTicksMin = 3;
-/** More than the interval of heartbeats. */
+/**
+ * A postponed timer is replaced only once it is due within this many ticks, which is more than the heartbeat interval.
+ */
 const spareTicks = 7;
-/** Node's timers may be early by this much. */
+/** Node.js timers may fire early by this much. */
 const earlyMsMax = 1;
 
 /**
- * The ticks of a node. While it is at work, one per `tickMs`. A node at rest wakes up only when a tick may come to something:
- * waking up a hundred times a second costs more of a core than all it does then. Ticks that went by are handed in before
- * whatever happens next, so whoever counts them is never behind when it matters.
- *
- * After a pause of the process a tick that was missed is not made up for, beyond those that the rest was planned for: a
- * pause alone does not look like an election timeout to this node.
+ * Generates a node's ticks. A busy node gets one every `tickMs`. An idle node *rests*: it wakes up only for a tick that
+ * may have an effect, because waking up 100 times a second would cost more CPU than all its other work. The ticks that
+ * elapsed during a rest are delivered before the next event, so tick counts are always current when they are used.
+ * After a process pause, missed ticks beyond the planned rest are dropped, so that a pause does not by itself trigger
+ * an election timeout on this node.
  */
 export class Ticker {
   readonly #tickMs: number;
   readonly #onDue: () => void;
   readonly #restTicks: () => number;
   #timer: NodeJS.Timeout | null = null;
-  /** Milliseconds of the monotonic clock up to which ticks were handed in; null: not at rest. */
+  /** The monotonic time up to which ticks were delivered, or null if the node is not resting. */
   #tickedMs: number | null = null;
-  /** Planned at once. */
+  /** The length of the current rest, in ticks. */
   #planned = 1;
-  /** When the timer of a rest is due; null: there is none, or it has fired. */
+  /** When the timer of the current rest is due. Null if there is no such timer, or it has fired. */
   #dueMs: number | null = null;
   #calmTicks = 0;
 
-  /** `restTicks`: in how many ticks the first one can come to something; 0: the node is at work. `onDue` is to {@link take} what is due. */
+  /**
+   * `restTicks` returns the number of ticks until the first one that may have an effect, or 0 if the node is busy.
+   * `onDue` is called when the timer fires, and must call {@link take}.
+   */
   constructor({
     tickMs,
     onDue,
@@ -45,7 +52,7 @@ export class Ticker {
     return this.#tickedMs !== null;
   }
 
-  /** After a pause of the process Node fires an interval once, not once per missed period. */
+  /** Ticks every `tickMs`. After a process pause, Node.js fires an interval once, not once per missed period. */
   start(): void {
     this.stop();
     this.#timer = setInterval(this.#onDue, this.#tickMs);
@@ -55,12 +62,14 @@ export class Ticker {
     this.#dueMs = null;
     this.#tickedMs = null;
     this.#calmTicks = 0;
-    // One function clears both kinds.
+    // `clearTimeout` also clears an interval.
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
   }
 
-  /** How many ticks are due now: of the timer itself, or before another event. */
+  /**
+   * Returns the number of ticks to deliver now. `byTimer` is true if the timer fired, and false before any other event.
+   */
   take(nowMs: number, byTimer: boolean): number {
     if (byTimer) this.#dueMs = null;
     if (this.#tickedMs === null) return byTimer ? 1 : 0;
@@ -70,7 +79,7 @@ export class Ticker {
     return count;
   }
 
-  /** What was due was carried out: plans the next one. `ticked`: a tick was among it. */
+  /** Schedules the next wake-up after a flush. `ticked` is true if that turn included a tick. */
   settle(nowMs: number, ticked: boolean): void {
     if (this.#timer === null || (this.#tickedMs === null && !ticked)) return;
     const ticks = this.#restTicks();
@@ -85,9 +94,10 @@ export class Ticker {
     }
     this.#planned = ticks;
     const dueMs = this.#tickedMs + ticks * this.#tickMs;
-    // Most events, such as the responses to a heartbeat, leave the time as it is.
+    // Most events, such as the responses to a heartbeat, do not change the due time.
     if (this.#dueMs !== null && Math.abs(dueMs - this.#dueMs) < earlyMsMax) return;
-    // Each heartbeat postpones a follower's timer. One that is early does no harm, so it is replaced only before it might fire.
+    // Each heartbeat postpones a follower's timer. An early timer is harmless, so replace it only shortly before it
+    // would fire.
     if (this.#dueMs !== null && this.#dueMs < dueMs && this.#dueMs - nowMs > spareTicks * this.#tickMs) return;
     this.#dueMs = dueMs;
     clearTimeout(this.#timer);

@@ -7,7 +7,7 @@ import {
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { TestRegion } from './testing/region.ts';
 
-/** Values of all types at real nodes, over HTTP. */
+/** Tests values of all types on real nodes, over HTTP. */
 let region: TestRegion;
 beforeAll(async () => {
   region = await TestRegion.start(['a', 'b', 'c']);
@@ -178,7 +178,7 @@ test('a session that goes to a node that is cut off is told that it is behind, a
 
 test('a session that has seen what never comes here is answered after a moment, and told so', async () => {
   await post('a', 'counter/old', { add: 1 });
-  // Entry 5 of a region that this one has never heard of.
+  // The token names entry 5 of a region log that this region does not know.
   const session = '0:3e7-5:';
   expect((await call('b', 'counter/old', { session })).body).toMatchObject({ view: { total: '1' }, behind: true });
   const swapped = await call('b', 'kv/none/swap', { method: 'POST', session, body: { newValue: 'n', oldValue: 'o' } });

@@ -35,7 +35,10 @@ export class Messenger {
     else if (this.#turn.regionVersions.isLinked(to)) this.#turn.link.send(to, encodeLinkFrame(slice, message));
   }
 
-  /** `isRelayed`: another node of this region has already chosen this node as the recipient. */
+  /**
+   * Handles a frame from region `from`. `isRelayed` means that another node of this region has already chosen this node
+   * as the recipient.
+   */
   receive(from: RegionId, frame: Uint8Array, isRelayed: boolean): void {
     if (!this.#turn.regionVersions.isLinked(from)) return;
     let message: VoterMessage;

@@ -8,11 +8,16 @@ import type { VoterView } from './voter-view.ts';
 
 type Ask = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
 
-/** Requests beyond this limit are dropped, and their senders repeat them. */
+/**
+ * The maximum number of requests that wait for their positions. Further requests are dropped, and their senders retry.
+ */
 const heldMax = 1_024;
-/** After this long, a request gets the positions as they are. The sender learns of the progress, and asks again. */
+/**
+ * After this time, a waiting request receives the current positions. Its sender learns of the progress and sends a new
+ * request.
+ */
 const holdMsMax = 1_000;
-/** A report that the quorum has not confirmed by then is abandoned. */
+/** A report that the quorum has not confirmed within this time is abandoned. */
 const confirmMsMax = 10_000;
 
 interface PositionReportsParts {
@@ -30,6 +35,7 @@ export function positionsOf({ state }: Partition): LogPosition[] {
   }));
 }
 
+/** True if `positions` has reached every position in `wanted`. */
 export function covers(positions: readonly LogPosition[], wanted: readonly LogPosition[]): boolean {
   return wanted.every(({ origin, applied, received }) => {
     const position = positions.find((one) => one.origin === origin);
@@ -37,12 +43,15 @@ export function covers(positions: readonly LogPosition[], wanted: readonly LogPo
   });
 }
 
-/** A partition's leader reports its positions in the region logs to the nodes, of any region, whose calls wait for them. */
+/**
+ * Runs on a partition's leader, and reports its region-log positions to the nodes, in any region, whose calls wait for
+ * them.
+ */
 export class PositionReports {
   readonly #turn: Turn;
   readonly #parts: PositionReportsParts;
   #held: { readonly ask: Ask; readonly untilMs: number }[] = [];
-  /** A read was queued, and a partition must be flushed to start it. */
+  /** True if a read was queued, so that a partition must be flushed to start it. */
   isBehind = false;
 
   constructor(turn: Turn, parts: PositionReportsParts) {
@@ -78,9 +87,9 @@ export class PositionReports {
   }
 
   /**
-   * The order matters for I19. The region must count under the sender's set before it reads its positions, or a newcomer could report
-   * positions from before it caught up. It confirms its version afterwards, so a write that it acknowledges under one version is in
-   * every report that it makes under the next.
+   * The order of the steps matters for I19. The region must count as a voter in the sender's set before it reads its
+   * positions, or a new voter could report positions from before it caught up. The region confirms its set version
+   * afterwards, so a write that it acknowledges under one version is in every report that it makes under the next.
    */
   #report(partition: Partition, ask: Ask): void {
     const { view, messenger } = this.#parts;
@@ -100,7 +109,8 @@ export class PositionReports {
     // Applied positions are committed. Only a report that must include all earlier commits needs the partition's quorum.
     const mustBeCurrent = message.purpose === 'read' ? from !== region : from === region;
     if (!mustBeCurrent) return run();
-    // A transaction's caller has its response before all partitions have logged their parts.
+    // The caller of a transaction receives its response before all partitions have logged their parts, so wait for
+    // those parts.
     const awaitsTransactions = message.purpose === 'transaction' || message.purpose === 'everything';
     partition.heldKeys.whenReadable(() => awaitsTransactions, { run, isOpen });
     this.isBehind = true;

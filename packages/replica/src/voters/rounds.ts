@@ -13,7 +13,7 @@ import type { VoterView } from './voter-view.ts';
 /** A wait for other regions. */
 export interface RegionWait {
   readonly kind: RoundPurpose;
-  /** The keys whose partitions are involved; null: all partitions. */
+  /** The keys whose partitions are involved, or null for all partitions. */
   readonly keys: readonly string[] | null;
   /** How many regions must confirm. */
   readonly quorum: (set: VoterSet) => number;
@@ -23,7 +23,7 @@ export interface RegionWait {
 
 /** The waits of one partition and purpose that began in the same turn. */
 interface Round {
-  /** The number of the first request that was sent after the waits began; Infinity until then. */
+  /** The number of the first position request that was sent after the waits began, or Infinity until it is sent. */
   number: number;
   readonly waits: Set<RegionWait>;
   /** For writes: the positions that other regions must reach. They are null until this region has reported them. */
@@ -39,10 +39,15 @@ interface Lane {
   readonly partition: PartitionId;
   readonly slice: PartitionId;
   readonly purpose: RoundPurpose;
-  /** Reports to earlier requests are about another voter set, or were meant for an earlier process. */
+  /**
+   * Reports for requests with lower numbers are ignored: they concern another voter set, or were meant for an earlier
+   * process.
+   */
   readonly firstNumber: number;
   rounds: Round[];
+  /** True if a request to this region is due. */
   isOwnDue: boolean;
+  /** True if requests to the other regions are due. */
   areOthersDue: boolean;
   retriedMs: number;
 }
@@ -55,20 +60,22 @@ interface RoundsParts {
 }
 
 /**
- * Collects positions from the voting regions for the calls of this node (docs/internals/replication.md). This region is asked like any
- * other, through the partition's leader, so it does not matter where the partition is hosted.
+ * Collects region-log positions from the voting regions for the calls of this node (docs/internals/replication.md). The
+ * local region is queried like any other, through the partition's leader, so it does not matter which nodes host the
+ * partition.
  */
 export class Rounds {
   readonly #turn: Turn;
   readonly #parts: RoundsParts;
   readonly #waits: Map<RegionWait, readonly Round[]> = new Map();
   readonly #lanes: Map<string, Lane> = new Map();
-  /** The voter set and the number of partitions that the lanes were made for. */
+  /** The voter set and the number of partitions for which `#lanes` was built. */
   #basis: { readonly set: VoterSet; readonly partitionCount: number } | null = null;
   /** Waits that are complete. Their callers continue at the start of a turn, not inside a partition's flush. */
   readonly #done: { readonly wait: RegionWait; readonly regions: readonly RegionId[] }[] = [];
   #nextNumber = 0;
   #requests = 0;
+  /** True if `flush` has work to do. */
   isBehind = false;
 
   constructor(turn: Turn, parts: RoundsParts) {
@@ -80,12 +87,12 @@ export class Rounds {
     return this.#waits.size;
   }
 
-  /** Requests sent to other regions since the start. */
+  /** The number of requests sent to other regions since the node started. */
   get requestCount(): number {
     return this.#requests;
   }
 
-  /** `onDone` is called in a later step, at most once. */
+  /** Starts a wait. `onDone` is called at most once, and never synchronously. */
   begin(wait: RegionWait): void {
     const { slices } = this.#turn;
     if (this.#nextNumber === 0) this.#nextNumber = firstAsk(this.#turn);
@@ -107,7 +114,7 @@ export class Rounds {
     this.#restartIfChanged();
     const lane = this.#lanes.get(`${slice} ${message.purpose}`);
     if (lane === undefined || message.round < lane.firstNumber || message.round >= this.#nextNumber) return;
-    // A region with a newer set sends its record too, and the waits then start again.
+    // A region with a newer voter set also sends its voter record, which restarts the waits.
     if (message.version !== this.#parts.view.set.version) return;
     const isOwn = from === this.#turn.options.region;
     for (const round of lane.rounds) {
@@ -243,11 +250,15 @@ export class Rounds {
     if (lane.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(lane, positionsOf(partition));
   }
 
-  /** Each report counts by itself, because a region may be lost together with entries that it has just reported. */
+  /**
+   * Checks each region's report separately, because a region may be permanently lost together with entries that it has
+   * just reported.
+   */
   #confirmApplied(lane: Lane, applied: readonly LogPosition[]): void {
     for (const round of lane.rounds) {
       for (const [region, positions] of round.reported) {
-        // A read needs only what took effect: a transaction that is held back there has not been acknowledged.
+        // A read needs only applied entries: a transaction that the other region still holds back has not been
+        // acknowledged.
         const wanted = positions.map((one) => ({ ...one, received: 0 }));
         if (!covers(applied, wanted)) continue;
         round.reported.delete(region);

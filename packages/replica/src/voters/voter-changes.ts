@@ -12,7 +12,7 @@ import { voterRecordTraits } from '../state/legacy/voter-slot.ts';
 import { encoded } from '../state/record.ts';
 
 const stepEveryMs = 50;
-/** A lock holder's clock may run this much slower than the leader's. */
+/** Allows for a lock holder's clock that runs up to 10% slower than the leader's. */
 const driftFactor = 1.1;
 
 interface VoterChangesParts {
@@ -21,7 +21,7 @@ interface VoterChangesParts {
   readonly messenger: Messenger;
 }
 
-/** What a leader knows only during its term. */
+/** State that a leader keeps in memory for one term. */
 interface Leading {
   readonly term: number;
   /** The record that was proposed and is not applied yet, encoded. */
@@ -31,9 +31,9 @@ interface Leading {
   sentMs: number;
   /** When this region last took a step in a ballot. */
   ballotMs: number;
-  /** The set under which the region is catching up, and when it had done so. */
+  /** The voter set under which the region is catching up, and the time at which it finished. */
   catchUp: { readonly set: VoterSet; doneMs: number | null } | null;
-  /** A set that a node of this region asks for without agreement: a forced one, or this region alone. */
+  /** A voter set that a node of this region requests without a ballot: a forced set, or a set of only this region. */
   imposed: VoterSet | null;
   /** An unknown region that remembers an earlier incarnation of this one. */
   rememberedBy: RegionId | null;
@@ -70,15 +70,16 @@ export class VoterChanges {
     leading.proposed = null;
     if (this.#rejoins(leading)) return;
     const next = this.#next(view.own, leading);
-    // An incarnation must be durable before other regions learn it. Before the first proposal, the log itself is that record.
+    // An incarnation must be durable before other regions learn of it. Until the first proposal, the log's origin
+    // records it.
     const isBlank = next.set.version === 0 && next.accepted === null;
     if (next === view.stored || isBlank) return this.#broadcast(next, leading);
     this.#propose(next, leading);
   }
 
   /**
-   * Adds the region that remembers this one. If this region took itself for the only voter, the same entry withdraws that set, so that
-   * it abstains from then on, and adopts the cluster's set whatever its version.
+   * Adds the region that remembers this one to the region list. If this region considered itself the only voter, the
+   * same entry withdraws that set. The region then abstains, and adopts the cluster's set whatever its version.
    */
   #rejoins(leading: Leading): boolean {
     const { view } = this.#parts;
@@ -86,7 +87,7 @@ export class VoterChanges {
     leading.rememberedBy = null;
     const { own, otherRegions } = view;
     if (region === null || region === this.#turn.options.region || otherRegions.includes(region)) return false;
-    // Any record of the region that another region passes on is later than this one.
+    // With the zero timestamp, any entry for that region that arrives from another region wins over this one.
     const added = { kind: 'regionSet', region, urls: [], nodes: null, evicted: false, changedAt: stampZero } as const;
     const withdrawn = { ...noVoterRecord, origin: own.origin, incarnation: own.incarnation };
     this.#propose(otherRegions.length === 0 ? withdrawn : own, leading, [added]);
@@ -101,7 +102,7 @@ export class VoterChanges {
     if (view.first.proposals.proposeTogether([command, ...others])) leading.proposed = encoded(voterRecordLayout, next);
   }
 
-  /** null unless this node leads, and has applied everything that earlier leaders committed. */
+  /** Returns null unless this node is the leader and has applied everything that earlier leaders committed. */
   #lead(): Leading | null {
     const { isLeader, currentTerm: term, state } = this.#parts.view.first;
     if (!isLeader || state.header.term !== term) this.#leading = null;
@@ -134,7 +135,10 @@ export class VoterChanges {
     return next;
   }
 
-  /** The first set, a forced set, or the next set of a region that is alone and has lost data. */
+  /**
+   * Returns a set that needs no ballot, if one is due: the first set, a forced set, or the next set of a sole region
+   * that has lost its data.
+   */
   #withoutBallot(own: VoterRecord, leading: Leading): VoterSet | null {
     const { view } = this.#parts;
     const { imposed } = leading;
@@ -143,7 +147,8 @@ export class VoterChanges {
     if (imposed !== null && imposed.version > own.set.version && (imposed.version > 1 || isAlone)) return imposed;
     const { version, voters } = own.set;
     if (version === 0) {
-      // The others may have chosen these founders and lost every trace of it. Founding again would hide that a majority is gone.
+      // The other regions may have chosen these founders and then lost all record of it. Choosing new founders would
+      // hide the loss of a majority.
       const agreed = { version: 1, voters: own.accepted?.voters ?? [] };
       const replaced = agreed.voters.filter(
         (one) => (view.incarnationOf(one.region) ?? one.incarnation) !== one.incarnation,
@@ -158,7 +163,10 @@ export class VoterChanges {
     return { version: version + 1, voters: [successor] };
   }
 
-  /** Other regions can choose the first set on this region's word, so the region commits its proposal before it sends it. */
+  /**
+   * Accepts the proposed founders. Other regions can choose the first set based on this proposal, so the region commits
+   * it before sending it.
+   */
   #acceptFounders(own: VoterRecord): VoterRecord {
     const { view } = this.#parts;
     const voters = view.otherRegions.length === 0 ? null : view.founders();
@@ -167,7 +175,9 @@ export class VoterChanges {
     return isKnown ? own : { ...own, accepted: { ballot: 0, voters } };
   }
 
-  /** Under each set, a voter first reads all partitions from a majority, and then lets the longest lock TTL pass. */
+  /**
+   * Under each new set, a voter first reads all partitions from a majority, and then waits for the longest lock TTL.
+   */
   #catchUp(own: VoterRecord, leading: Leading): VoterRecord {
     const { now, options } = this.#turn;
     const { set } = own;

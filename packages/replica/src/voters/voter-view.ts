@@ -36,7 +36,10 @@ export class VoterView {
     return this.#cache.record;
   }
 
-  /** The stored record, or a blank one with the stored set if that record was written by an earlier incarnation. */
+  /**
+   * This region's current record: the stored record, or a blank record with the stored set if an earlier incarnation
+   * wrote it.
+   */
   get own(): VoterRecord {
     const { stored } = this;
     const current = this.first.state.header.origin;
@@ -53,7 +56,10 @@ export class VoterView {
     return this.first.regionState.otherRegions({ withEvicted: true }).sort(compareText);
   }
 
-  /** The voters for clients, as the same object until they change. A region that is alone is a majority before it records that. */
+  /**
+   * The voters as reported to clients. Returns the same object until they change. A sole region is reported as the only
+   * voter even before it has recorded a set.
+   */
   get announced(): { readonly version: number; readonly regions: readonly RegionId[] } {
     const { version, voters } = this.set;
     const isAlone = version === 0 && this.otherRegions.length === 0;
@@ -67,7 +73,7 @@ export class VoterView {
     if (this.first.state.header.regions.has(from)) this.#received.set(from, { record, atMs: this.#turn.now.monoMs });
   }
 
-  /** The records that arrived recently. */
+  /** The records that other regions have sent recently. */
   others(): Map<RegionId, VoterRecord> {
     const { now, options } = this.#turn;
     const sinceMs = now.monoMs - missedRecordsMax * options.timing.linkRetryMs;
@@ -75,14 +81,14 @@ export class VoterView {
     return new Map(recent.map(([region, { record }]) => [region, record]));
   }
 
-  /** The incarnation of a reachable region; null: unknown. */
+  /** The incarnation of a reachable region, or null if it is unknown. */
   incarnationOf(region: RegionId): ReplicaId | null {
     const record = region === this.#turn.options.region ? this.own : this.others().get(region);
     const incarnation = record?.incarnation ?? unknown;
     return incarnation === unknown ? null : incarnation;
   }
 
-  /** All regions as founders; null while one of them is unreachable. */
+  /** All regions as founders (voters of the first set), or null while any of them is unreachable. */
   founders(): Voter[] | null {
     const regions = [this.#turn.options.region, ...this.otherRegions];
     const founders = this.#asFounders(regions, []);
@@ -99,7 +105,9 @@ export class VoterView {
     });
   }
 
-  /** The next change that would bring the voters in line with the region list; null: none is possible now. */
+  /**
+   * The voters after the next change that brings them closer to the region list, or null if no change is possible now.
+   */
   wanted(): Voter[] | null {
     const { set } = this;
     const evicted = set.voters.find(({ region }) => this.#isEvicted(region));
@@ -121,7 +129,10 @@ export class VoterView {
     return added === undefined ? null : admit(...added, false);
   }
 
-  /** The set that an operator forces: it counts every voter as it is now, without a majority and without catching up. */
+  /**
+   * The set that an operator forces. Every voter counts in its current incarnation, without a ballot and without
+   * catching up.
+   */
   forced(region: RegionId, isVoting: boolean): VoterSet {
     const { set } = this;
     const before =
@@ -179,7 +190,7 @@ export class VoterView {
     return [...records].filter(([region, record]) => isCounting(region, record, { ...this.set, voters })).length;
   }
 
-  /** Leaves out a region whose incarnation is neither reported nor in `known`. */
+  /** Omits a region whose incarnation is neither reported nor in `known`. */
   #asFounders(regions: readonly RegionId[], known: readonly Voter[]): Voter[] {
     return regions.toSorted(compareText).flatMap((region) => {
       const incarnation = this.incarnationOf(region) ?? known.find((one) => one.region === region)?.incarnation;
@@ -191,7 +202,7 @@ export class VoterView {
     return this.first.state.header.regions.get(region)?.evicted === true;
   }
 
-  /** A voter that has evicted the region would remove it again at once. */
+  /** True if a voter has evicted the region. That voter would remove it again immediately. */
   #isEvictedElsewhere(region: RegionId): boolean {
     const { heard } = this.first.links;
     return this.set.voters.some(

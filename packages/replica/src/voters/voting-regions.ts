@@ -77,7 +77,10 @@ export class VotingRegions {
     return null;
   }
 
-  /** Any node can be contacted, and the leader of partition 0 acts on it. The other region repeats a contact that is lost. */
+  /**
+   * Handles a contact from a region that remembers an earlier incarnation of this one. Any node can be contacted, and
+   * forwards the news to the leader of partition 0. If it is lost, the other region repeats the contact.
+   */
   rememberedBy(region: RegionId): void {
     const { isLeader, leader } = this.view.first;
     if (isLeader) this.rejoin(region);
@@ -93,7 +96,8 @@ export class VotingRegions {
     this.#changes.tick();
     this.rounds.tick();
     if (this.rounds.openCount === 0 || this.view.set.version > 0 || this.view.otherRegions.length > 0) return;
-    // A region that is alone records itself only once a call depends on it. Until then, it can still join any cluster.
+    // A sole region records itself as the only voter only once a call depends on that. Until then, it can still join
+    // any cluster.
     const voters = this.view.founders();
     if (voters !== null) this.#impose({ version: 1, voters });
   }

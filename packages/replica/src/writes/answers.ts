@@ -32,7 +32,7 @@ export function localReadAnswer(value: Value | null, type: ValueType | null, sta
   return answer;
 }
 
-/** The answer to a read of one key: as a register for `get`, which is told by `type` null. */
+/** The response to a read of one key. A null `type` means a plain `get`, which expects a register. */
 export function readAnswer(value: Value | null, type: ValueType | null): Answer {
   const actual = valueType(value);
   if (value === null || actual === null)
@@ -70,7 +70,7 @@ export function behindOf(answer: Answer): Answer {
 
 export const timedOutRead: KeyAnswer = { kind: 'key', valid: false, timeout: true, value: null, version: null };
 
-/** Adds the key that the answer is about, if it is known. */
+/** Adds the key that the response is about, if it is known. */
 export function withSubject(answer: Answer, subject: string | null): Answer | KeyedAnswer {
   return subject === null ? answer : { ...answer, subject };
 }
@@ -86,7 +86,7 @@ export const keyReused: Answer = errorAnswer(
   'this Idempotency-Key was already used with a different request for the same key; use a new one for each write',
 );
 
-/** True if `end` holds values that `operation` did not ask for. */
+/** True if `end` contains values that `operation` did not request. */
 export function isOfOtherWrite(operation: WriteOperation | ProgramOperation, end: WriteEnd): boolean {
   switch (end.kind) {
     case 'txn': {
@@ -108,7 +108,10 @@ export function isOfOtherWrite(operation: WriteOperation | ProgramOperation, end
   }
 }
 
-/** Forms the answer of a consistent write from how it ended. `ticket` names it for resolve, if it is undecided. */
+/**
+ * Builds the response to a consistent write from its outcome. If the outcome is undecided, the response carries
+ * `ticket` for `resolve`.
+ */
 export function writeAnswer(operation: WriteKind, ticket: string, end: WriteEnd): Answer {
   switch (end.kind) {
     case 'timedOut':

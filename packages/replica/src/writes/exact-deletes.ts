@@ -4,16 +4,16 @@ import { commandBytes } from '../state/command.ts';
 import { ownClient, type IdSource } from './own-client.ts';
 
 /**
- * Makes deletes that remove one write and nothing later, in any region. An ordinary delete gets the current time, and so also removes a
- * lock that was taken since in a region that is out of reach. These get the lowest timestamp after the write's. They are promotions,
- * because no other command brings its own timestamp.
- *
- * One leader uses one instance for one term, and proposes its commands in order, so that their dots have no gaps.
+ * Builds deletes that remove one specific write, but no later write from any region. An ordinary delete gets the
+ * current time, so it would also remove a lock that was since acquired in an unreachable region. An exact delete gets
+ * the lowest timestamp after the write's. It is encoded as a promotion, because no other command carries its own
+ * timestamp.
+ * A leader uses one instance per term and proposes its commands in order, so that their dots have no gaps.
  */
 export class ExactDeletes {
   readonly #client: ClientId;
   readonly #writer: ReplicaId;
-  /** Of the last command. To reuse the numbers of commands that were not proposed, set it back. */
+  /** The sequence number of the last command. Decrease it to reuse the numbers of commands that were not proposed. */
   sequence = 0;
 
   constructor(partition: IdSource) {
@@ -21,7 +21,7 @@ export class ExactDeletes {
     this.#writer = replicaId(Number.parseInt(randomHex(partition.turn.options.random, 6), 16));
   }
 
-  /** Null if there is nothing to delete. */
+  /** The encoded command that deletes `value`, or null if there is nothing to delete. */
   command(key: string, value: Value): Uint8Array | null {
     const sequence = this.sequence + 1;
     const base = valueStamp(value);

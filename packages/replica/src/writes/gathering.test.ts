@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { Gathering } from './gathering.ts';
 
-/** A leader whose entries are applied after `roundMs`; virtual time in steps of one millisecond. */
+/**
+ * A leader whose entries are applied `roundMs` after they are proposed. Virtual time advances in steps of one
+ * millisecond.
+ */
 class Leader {
   readonly #gathering = new Gathering();
   readonly #roundMs: number;
@@ -9,14 +12,17 @@ class Leader {
   #waiting = 0;
   #index = 0;
   #underWay: { readonly index: number; readonly operations: number; readonly atMs: number }[] = [];
-  /** Operations of each entry. */
+  /** The number of operations in each entry. */
   readonly entries: number[] = [];
 
   constructor(roundMs: number) {
     this.#roundMs = roundMs;
   }
 
-  /** So many operations come, one millisecond after those before; returns how many were applied in this millisecond. */
+  /**
+   * Advances one millisecond, in which `coming` operations arrive. Returns the number of operations applied in that
+   * millisecond.
+   */
   step(coming: number): number {
     this.#nowMs++;
     let applied = 0;
@@ -51,7 +57,7 @@ describe('the leader', () => {
     for (const operations of leader.entries.slice(-20)) expect(operations).toBeLessThanOrEqual(20);
   });
 
-  // With the answer's way they ask every 5 ms.
+  // Including the time for the response, each caller sends a request every 5 ms.
   test.each([16, 64, 255])('does not wait once %i callers, who wait for their answers, have all asked', (callers) => {
     const leader = new Leader(4);
     let coming = callers;
@@ -65,7 +71,8 @@ describe('the leader', () => {
     let coming = 200;
     for (let ms = 0; ms < 100; ms++) coming = leader.step(coming);
     while (coming === 0) coming = leader.step(0);
-    // 40 stay. From a fifth of those that were open to three quarters it is some 20 entries.
+    // 40 of 200 callers remain. The peak of open operations takes about 20 entries to decay until 40 is three quarters
+    // of it.
     coming = 40;
     let done = 0;
     for (let ms = 0; ms < 1_000; ms++) done += coming = leader.step(coming);
@@ -81,7 +88,7 @@ describe('the leader', () => {
   test('does not wait for what an earlier term had under way', () => {
     const gathering = new Gathering();
     gathering.proposed(1, 200, 0);
-    expect(gathering.isWorthWaiting(50, 0)).toBe(false); // No entry was timed yet.
+    expect(gathering.isWorthWaiting(50, 0)).toBe(false); // No commit latency has been measured yet.
     gathering.applied(1, 10);
     gathering.proposed(2, 200, 10);
     expect(gathering.isWorthWaiting(50, 11)).toBe(true);

@@ -1,10 +1,11 @@
 import { Fifo } from '@skerry/base';
 import { Batcher, batchings } from '../turn/batcher.ts';
 
+/** The longest wait, as a multiple of the average commit latency. */
 const gatherCommits = 3;
-/** Of the time that entries take, each new one counts for so much. */
+/** The weight of each new sample in the moving average of the commit latency. */
 const commitMsWeight = 1 / 8;
-/** So much of the most that was open at once is forgotten with each entry. */
+/** The fraction by which the peak number of open operations decays with each entry. */
 const forgetWeight = 1 / 16;
 
 interface Proposed {
@@ -14,18 +15,19 @@ interface Proposed {
 }
 
 /**
- * When the leader had better wait for more writes before it proposes an entry. Each entry is followed by turns, messages and
- * syncs on all nodes, whatever is in it; so where several operations are open at once, the next entry waits for more to join
- * it, for three times as long as entries take to be applied, which is little on machines that have time.
- *
- * Where calls come at a rate, three quarters of what is open are there by then, too: with rate r and way w, 3/4 of r (3 w + w) is r times 3 w.
+ * Decides whether the leader should wait for more writes before it proposes an entry (adaptive batching). Every entry
+ * costs turns, messages and syncs on all nodes, whatever its size. When many operations are open concurrently, the next
+ * entry therefore waits for up to three times the commit latency, which is short on lightly loaded machines.
+ * This matches the other limit of `Batcher`, three quarters of the open operations: at arrival rate r and commit
+ * latency w, r(3w + w) operations are open, and three quarters of them arrive in 3w.
  */
 export class Gathering {
   readonly #proposed: Fifo<Proposed> = new Fifo();
-  /** Operations proposed here and not applied yet. */
+  /** The number of operations that this node has proposed but not yet applied. */
   #underWay = 0;
-  /** The most operations that were open at once: waiting to be proposed, or under way. Sinks slowly. */
+  /** The peak number of open operations, whether queued or proposed. It decays slowly. */
   #openMost = 0;
+  /** The moving average of the time from proposing an entry to applying it. */
   #commitMs = 0;
   readonly #batcher: Batcher = new Batcher(batchings.entry);
 
@@ -36,7 +38,10 @@ export class Gathering {
     this.#batcher.sent(nowMs);
   }
 
-  /** This node applied the entry at `index`. Returns how long after it was proposed here; null: it was not. */
+  /**
+   * Records that this node applied the entry at `index`. Returns its commit latency, or null if this node did not
+   * propose it.
+   */
   applied(index: number, nowMs: number): number | null {
     let tookMs: number | null = null;
     for (
@@ -54,14 +59,14 @@ export class Gathering {
     return tookMs;
   }
 
-  /** Leadership begins or ends: what becomes of the entries that were proposed is not told any more. */
+  /** Called when leadership begins or ends, because the outcome of entries proposed earlier will not be reported. */
   reset(): void {
     this.#proposed.clear();
     this.#underWay = 0;
     this.#openMost = 0;
   }
 
-  /** Whether the operations that wait, so many, should wait for more. */
+  /** True if the queued operations, of which there are `operations`, should wait for more. */
   isWorthWaiting(operations: number, nowMs: number): boolean {
     this.#openMost = Math.max(this.#openMost, operations + this.#underWay);
     const waitMs = gatherCommits * this.#commitMs;

@@ -5,12 +5,12 @@ import { isUpkeepDue } from '../state/history/trimming.ts';
 const retryMs = 1_000;
 const backlogPauseMs = 10;
 
-/** The leader's part of a partition's history: it follows partition 0 in switching history on and off, and drives trimming. */
+/** Runs on a partition's leader. Enables and disables history to match partition 0, and proposes trimming. */
 export class HistoryUpkeep {
   readonly #partition: PartitionCore;
   readonly #propose: (command: Command) => boolean;
   #nextMs = Number.NEGATIVE_INFINITY;
-  /** Of the last switch that was proposed. A newer one does not wait for `#nextMs`. */
+  /** The generation of the last proposed `historySwitch`. A newer switch does not wait for `#nextMs`. */
   #generation = 0;
 
   constructor(partition: PartitionCore, propose: (command: Command) => boolean) {
@@ -18,7 +18,7 @@ export class HistoryUpkeep {
     this.#propose = propose;
   }
 
-  /** Runs before the leader proposes a turn's writes, so that a new region records its first ones. */
+  /** Runs before the leader proposes a turn's writes, so that a new region records the history of its first writes. */
   proposeIfDue(): void {
     const { monoMs } = this.#partition.turn.now;
     const command = this.#due();
@@ -29,7 +29,10 @@ export class HistoryUpkeep {
     this.#generation = generation;
   }
 
-  /** A command was applied. A backlog continues after a pause that is left to clients; chunks that expire meanwhile wait longer. */
+  /**
+   * Called after a history command was applied. A backlog continues after a short pause, which leaves time for clients.
+   * Chunks that expire in the meantime wait for the normal interval.
+   */
   applied(): void {
     const { state, turn } = this.#partition;
     const horizonMs = state.header.clusterMs - turn.options.limits.historyAgeMs;

@@ -2,7 +2,7 @@ import { noKey, type ClientRequest } from '@skerry/api';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 
-/** Why this region cannot serve an operation on leases that names no key. Null if it can, and for every other operation. */
+/** The reason why this region cannot serve a keyless lease operation. Null if it can, and for all other operations. */
 export function refusalOfKeyless(operation: ClientRequest['operation'], turn: Turn): Refusal | null {
   if (!isKeyless(operation)) return null;
   const { count } = turn.slices;

@@ -4,7 +4,7 @@ import type { Operation } from '@skerry/api';
 import { commandBytes } from '../state/command.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
-/** What may end in one turn of a node. */
+/** The maximum number of leases and keys that a node may remove in one turn. */
 const turnMax = 130;
 
 const grant = (lease: string, ttlMs: number): Operation =>
@@ -12,20 +12,20 @@ const grant = (lease: string, ttlMs: number): Operation =>
 const keepAlive = (lease: string): Operation => ({ kind: 'leaseKeepAlive', lease, key: 'k' }) as Operation;
 const onLease = (key: string, lease: string): Operation => ({ ...set(key, 'v'), lease }) as Operation;
 
-/** Calls on their way together; returns when all are answered. */
+/** Sends the operations concurrently, and returns when all have a response. */
 function all(world: World, operations: readonly Operation[]): void {
   const calls = operations.map((operation) => world.call('n1', operation));
   world.until(() => calls.every(({ answer }) => answer !== undefined));
 }
 
-/** Leases that are there at a node, and keys of the first of them. */
+/** The number of leases on a node, plus the keys attached to the first of them. */
 function left(world: World, name = 'n1'): number {
   const { leases } = world.replica(name).partitionsForTests[0]!.state;
   const found = leases.due(2 ** 47, 10_000);
   return found.length + (found[0] === undefined ? 0 : leases.keysOf(found[0]).length);
 }
 
-/** The most that went in one step, until all are gone. */
+/** Runs until all leases and keys are gone, and returns the most that were removed in one step. */
 function largestStep(world: World): number {
   let largest = 0;
   let before = left(world);
@@ -92,7 +92,7 @@ describe('leases that end together', () => {
     world.isolate('n1');
     const answer = world.settle(call);
     expect(answer).toMatchObject({ kind: 'lease', outcome });
-    // Whoever leads now goes on with what has begun, and says so.
+    // The current leader finishes a revocation that has begun, and reports it as applied.
     world.until(() => left(world, 'n2') === 0);
     if (!('ticket' in answer) || answer.ticket === undefined) return;
     const resolved = world.settle(world.call('n2', { kind: 'resolve', ticket: answer.ticket }));

@@ -10,45 +10,55 @@ import { endsPerStepMax as stepMax } from '../state/leases/ending.ts';
 import { orderIn } from '../state/leases/lease-order.ts';
 import { noteMark } from '../state/leases/leases.ts';
 
-/** A note that nobody took away is of no use any more: all have forgotten the client. */
+/**
+ * The TTL of a note (see {@link LeaseEnds}). After this time a leftover note is useless, because the client's session
+ * has expired.
+ */
 const noteMs = 48 * 3_600_000;
 
 /** A revocation of a lease that has too many keys for one turn. */
 interface Revocation {
   readonly id: CommandId;
+  /** The name of the marker lease that records this revocation. */
   readonly note: string;
   isNoted: boolean;
 }
 
 /**
- * Leader: ends leases step by step where so many keys and leases are over at once that one command for all would stop everybody for
- * seconds. Each step is made of commands that any client could have sent, and begins when the one before is applied.
- *
- * The leader decides by what it has applied, so what is on its way must not change that. A fence goes first: once it is applied,
- * so is every renewal that was there before. Later ones of leases that are over wait until these are gone.
- *
- * Most keys of a lease that a client revokes may be deleted before the revocation itself enters the log. So a note comes first, which
- * is a lease, too: its name says who revokes what. The next leader finds it, and goes on, before it lets anybody hear that the
- * revocation is not applied.
- *
- * Where there are other regions, every lease ends here, because its keys need {@link ExactDeletes}. A keyless lease is the
- * exception: the state machine ends its keys exactly, and one step's keys in one revision (`state/leases/ending.ts`).
+ * Runs on the leader, and expires or revokes leases in steps when a single command for all their keys would stall the
+ * partition for seconds. Each step consists of ordinary client commands, and starts when the previous step has been
+ * applied.
+ * The leader decides from its applied state, so commands in flight must not invalidate the decision. It therefore
+ * proposes a fence first: once the fence is applied, so is every earlier renewal. Later renewals of expired leases are
+ * held back until those leases are gone.
+ * When a client revokes a large lease, most keys may be deleted before the revocation itself enters the log. The leader
+ * therefore first writes a *note*: a marker lease whose name identifies the revocation and its lease. The next leader
+ * finds the note and resumes the revocation before it lets a fence report it as not applied.
+ * In a cluster with other regions, every lease is ended by this class, because its keys need {@link ExactDeletes}. A
+ * keyless lease is the exception: the state machine deletes its keys exactly, with one revision per step
+ * (`state/leases/ending.ts`).
  */
 export class LeaseEnds {
   readonly #partition: PartitionCore;
-  /** What was over by then is being ended; null: nothing is. */
+  /** Leases that had expired by this cluster time are being removed. Null if no expiry is in progress. */
   #untilMs: number | null = null;
-  /** What was over before has ended: to step over it again each time would cost more than the steps. */
+  /**
+   * Leases that expired before this time are already removed. Scanning that range again in each step would cost more
+   * than the step.
+   */
   #sinceMs = 0;
-  /** Leases that clients revoke, with too many keys for one turn: most of these go before the revocation enters the log. */
+  /**
+   * Revocations of leases that have too many keys for one turn, by lease. Most keys are deleted before the revocation
+   * enters the log.
+   */
   readonly #revoked: Map<string, Revocation> = new Map();
-  /** Notes to take away once the revocation is applied, by {@link nameOf}. */
+  /** The notes to remove once their revocation is applied, keyed by {@link nameOf}. */
   readonly #notes: Map<string, string> = new Map();
   #isNew = false;
   #client: ClientId | null = null;
   #sequence = 0;
   #deletes: ExactDeletes | null = null;
-  /** Commands of the last step that are not applied. */
+  /** The number of commands of the last step that are not applied yet. */
   #open = 0;
 
   constructor(partition: PartitionCore) {
@@ -59,7 +69,7 @@ export class LeaseEnds {
     return this.#untilMs !== null || this.#revoked.size > 0;
   }
 
-  /** Until it is known what an earlier leader had begun. */
+  /** True from the election until this leader knows which revocations earlier leaders had begun. */
   get isNew(): boolean {
     return this.#isNew;
   }
@@ -68,7 +78,10 @@ export class LeaseEnds {
     this.#isNew = true;
   }
 
-  /** Goes on with what an earlier leader had begun. False: not all of its entries are applied yet. */
+  /**
+   * Resumes the revocations that earlier leaders had begun. Returns false if it must be retried: their entries are not
+   * all applied yet, or the proposal queue is full.
+   */
   catchUp(): boolean {
     const { currentTerm, proposals, state } = this.#partition;
     if (state.header.term !== currentTerm) return false;
@@ -94,21 +107,24 @@ export class LeaseEnds {
     this.#open = 0;
   }
 
-  /** Begins, unless what is over by `clusterMs` is little enough to end at once: false then. */
+  /**
+   * Starts to remove the leases that have expired by `clusterMs`. Returns false if there is so little work that one
+   * `expire` command can do it.
+   */
   begin(clusterMs: number): boolean {
     const { leases } = this.#partition.state;
     const due = leases.due(clusterMs, stepMax + 1);
     let work = due.length;
     for (const lease of due) if (work <= stepMax) work += leases.keysOf(lease, stepMax).length;
     if (work <= stepMax && !this.#isReplicated) return false;
-    // Where the log has no room for the fence, a renewal may still wait for it, too: the next tick tries again.
+    // If the log has no room for the fence, a renewal may be waiting for room too. The next tick retries.
     if (!this.#propose((id) => ({ kind: 'fence', id }))) return true;
     this.#untilMs = clusterMs;
     this.#sinceMs = 0;
     return true;
   }
 
-  /** False once nothing is left to end. */
+  /** Proposes the next step once the previous one is applied. Returns false when no work is left. */
   step(): boolean {
     if (this.#open > 0) return this.isRunning;
     const { state } = this.#partition;
@@ -155,8 +171,9 @@ export class LeaseEnds {
   }
 
   /**
-   * It grants, renews or revokes a lease that is being ended, or revokes one that has too many keys for one turn; or it would settle
-   * that something is not applied which may have begun.
+   * True if the command must wait. That applies to a grant, renewal or revocation of a lease that is being expired, and
+   * to a revocation of a lease with too many keys for one turn, which this call starts. It also applies to a fence
+   * while `isNew`, because the fence could mark a revocation that has already begun as not applied.
    */
   holdsBack(command: Uint8Array, kind: Command['kind'] | undefined): boolean {
     if (kind === 'fence') return this.#isNew;
@@ -181,8 +198,9 @@ export class LeaseEnds {
   }
 
   /**
-   * The deletes to put right before a revocation, in the same log entry. The revocation then finds only keys that were attached since.
-   * There are none unless the revocation is sure to take effect. `isFenced`: a fence for it is on its way, and may come first.
+   * The deletes to place directly before a revocation, in the same log entry. The revocation then finds only keys that
+   * were attached since. Empty unless the revocation is certain to take effect. `isFenced` means that a fence for it is
+   * in flight and may be applied first.
    */
   deletesBefore(revocation: Uint8Array, isFenced: boolean): Uint8Array[] {
     if (!this.#isReplicated || isFenced) return [];
@@ -195,17 +213,17 @@ export class LeaseEnds {
     return leases.keysOf(lease, stepMax).flatMap((key) => this.#exactDelete(key) ?? []);
   }
 
-  /** The last `count` of those deletes were not proposed. */
+  /** Reuses the sequence numbers of the last `count` exact deletes, which were not proposed. */
   takeBack(count: number): void {
     if (this.#deletes !== null) this.#deletes.sequence -= count;
   }
 
-  /** A transaction holds one of its keys. The lease ends after that transaction. */
+  /** True if a transaction has locked one of the lease's keys. The lease is removed after that transaction. */
   #isLocked(lease: string): boolean {
     const { leases, spanning } = this.#partition.state;
     if (spanning.isIdle) return false;
     if (leases.keysOf(lease, stepMax + 1).length <= stepMax) return spanning.keepsOut(touchOfLease(leases, lease));
-    // Every step asks, so the keys of a large lease are not listed.
+    // This runs in every step, so avoid listing the keys of a large lease.
     return spanning.lockedKeys().some((key) => key === lockOfLease(lease) || leases.hasKey(lease, key));
   }
 
@@ -229,11 +247,14 @@ export class LeaseEnds {
       const command = this.#exactDelete(key);
       if (command !== null && !this.#partition.proposals.add(command, null)) this.takeBack(1);
     }
-    // The next step begins when this is applied.
+    // The next step begins when this fence is applied.
     if (keys.length > 0) this.#propose((id) => ({ kind: 'fence', id }));
   }
 
-  /** False: a copy of what was applied, or was told not to be. By now the lease may be another one of the same name. */
+  /**
+   * False if the command is a duplicate of one that was already applied or fenced. Its lease may since have been
+   * replaced by another of the same name.
+   */
   #mayApply({ client, sequence, idempotency }: CommandId): boolean {
     const { state } = this.#partition;
     const { header, sessions } = state;
@@ -243,7 +264,7 @@ export class LeaseEnds {
     return !session.revived && !session.done.has(sequence) && sequence >= session.answeredBelow;
   }
 
-  /** Unless somebody has set it since. */
+  /** Deletes the key, unless it has been written again by the time the command is applied. */
   #delete(key: string): void {
     const record = this.#partition.state.read(key);
     if (record === null) return;
@@ -257,11 +278,11 @@ export class LeaseEnds {
     }));
   }
 
-  /** False: the log takes nothing now. */
+  /** Returns false if the proposal queue rejects the command. */
   #propose(commandOf: (id: CommandId) => Command): boolean {
     this.#client ??= ownClient(this.#partition);
     const sequence = this.#sequence + 1;
-    // None of this client's results is ever asked for.
+    // The results of this internal client are never requested, so none needs to be kept.
     const id = { client: this.#client, sequence, answeredBelow: sequence };
     if (!this.#partition.proposals.add(commandBytes(commandOf(id)), null)) return false;
     this.#sequence = sequence;

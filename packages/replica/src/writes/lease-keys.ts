@@ -11,36 +11,36 @@ import { tell, type Asker, type WriteEnd } from './waiting-writes.ts';
 import type { Writes } from './writes.ts';
 
 /*
- * What the server's access rules need to know about leases.
- *
- * The key that a lease was granted with is stored in a system key that is attached to the lease. That record needs no command of its
- * own, and ends with the lease on every version, so a cluster can still go back to 0.2.
+ * The lease information that the server's access rules need.
+ * The key that a lease was granted with is stored in a system key that is attached to the lease. That record needs no
+ * new command, and every version deletes it with the lease, so a cluster can still downgrade to 0.2.
  */
 
 const recordPrefix = '\u0000skerry/lease/';
 
-/** What one partition knows about an existing lease. */
+/** One partition's information about an existing lease. */
 export interface LeaseKeys {
   readonly lease: string;
   /** The key that the lease was granted with. Null if this partition has no record of it. */
   readonly grantKey: string | null;
-  /** Without such a record: an attached key that is under none of the query's prefixes, if there is one. */
+  /** If `grantKey` is null: an attached key that is under none of the query's prefixes, if there is one. */
   readonly outsideKey: string | null;
   /** Present if a token granted the lease without a key. */
   readonly owned?: { readonly owner: string; readonly isEmpty: boolean };
 }
 
-/** A caller that may not read, or not write, every key. */
+/** A caller whose read or write access is limited to some keys. */
 export interface LeaseUser {
   /** The name of its token, if it has one. */
   readonly name: string | null;
-  /** The prefixes that it has the needed access to, in order. None contains another. */
+  /** The prefixes to which it has the required access, sorted. No prefix contains another. */
   readonly prefixes: readonly string[];
 }
 
 /**
- * True if the caller may not use the lease. It needs access to the key of the grant, or else to every attached key. The owner of a
- * keyless lease needs neither, and has the lease to itself while no key is attached.
+ * True if the caller may not use the lease. The caller needs access to the key of the grant or, if none is recorded, to
+ * every attached key. The owner of a keyless lease needs neither, and is the only caller that may use it while no key
+ * is attached.
  */
 export function isForeignLease({ grantKey, outsideKey, owned }: LeaseKeys, { name, prefixes }: LeaseUser): boolean {
   if (grantKey !== null) return !prefixes.some((prefix) => grantKey.startsWith(prefix));
@@ -67,8 +67,8 @@ interface Partition extends PartitionCore {
 }
 
 /**
- * A linearizable read of the leases of `key`'s partition. It travels as a renewal of no leases, which reaches every partition that has
- * them, and which a 0.2 replica answers without effect.
+ * A linearizable read of the leases of `key`'s partition. It is sent as a renewal of zero leases, which reaches every
+ * partition that may have them, and which has no effect on a 0.2 replica.
  */
 export function leaseQueryRequest(key: string, leaseQuery: LeaseQuery, timeoutMs: number | null): LeaseRequest {
   return { operation: { kind: 'renewLeases', leases: [], key }, timeoutMs, leaseQuery };
@@ -82,7 +82,7 @@ export function withLeaseKeys(answer: Answer, leaseKeys: readonly LeaseKeys[]): 
   return leaseKeys.length === 0 ? answer : { ...answer, leaseKeys };
 }
 
-/** Makes a grant record its key. */
+/** Makes a lease grant record its key. */
 export function withGrantRecord(request: ClientRequest): LeaseRequest {
   return { ...request, recordsGrantKey: true };
 }
@@ -96,7 +96,7 @@ export function leaseViewerOf({ leaseViewer }: LeaseRequest): LeaseUser | null {
   return leaseViewer ?? null;
 }
 
-/** Returns false if the request is no query. */
+/** Serves a request built by {@link leaseQueryRequest}. Returns false for any other request. */
 export function serveLeaseQuery(
   partition: Partition,
   { leaseQuery, timeoutMs }: LeaseRequest,
@@ -104,7 +104,7 @@ export function serveLeaseQuery(
 ): boolean {
   if (leaseQuery === undefined) return false;
   const { turn } = partition;
-  // The request that the query precedes is rejected for whatever is left out here.
+  // A lease that is omitted here makes the original request invalid, so that request is rejected anyway.
   const leases = leaseQuery.leases.slice(0, leasesPerRequestMax).filter((lease) => refusalOfLease(lease) === null);
   const serve = (): void => {
     const { state } = partition;
@@ -118,7 +118,7 @@ export function serveLeaseQuery(
   return true;
 }
 
-/** Wraps the asker of a write, so that a grant that is to record its key is answered only after it has. */
+/** Wraps the caller of a write, so that a grant that must record its key responds only after the record is written. */
 export function afterGrantRecord(partition: Partition, request: LeaseRequest, asker: Asker): Asker {
   const { operation, recordsGrantKey, timeoutMs } = request;
   if (recordsGrantKey !== true || operation.kind !== 'leaseGrant' || operation.key === noKey) return asker;
@@ -130,7 +130,7 @@ export function afterGrantRecord(partition: Partition, request: LeaseRequest, as
     const { state } = partition;
     if (grantKeyOf(state, lease) !== null) return tell(asker, granted);
     const key = recordKey(partition, lease);
-    // A swap, because the repetition of an old grant must not replace the record of a later lease of the same name.
+    // Use a swap, because a retry of an old grant must not replace the record of a later lease of the same name.
     const values = { oldValue: registerValue(state.read(key)?.value ?? null), newValue: utf8Encode(operation.key) };
     writes.submit({
       command: { kind: 'swap', id: writes.ownIds.next(), key, lease, ...values },
@@ -145,7 +145,7 @@ export function afterGrantRecord(partition: Partition, request: LeaseRequest, as
   );
 }
 
-/** See `OwnIds`. */
+/** True if a later command of the same internal client reached the log first (see `OwnIds`). */
 function isOvertaken(end: WriteEnd): boolean {
   return end.kind === 'error' && end.code === 'SEQUENCE_ANSWERED';
 }
@@ -165,7 +165,10 @@ function grantKeyOf(state: StateMachine, lease: string): string | null {
   return value === null ? null : utf8Decode(value);
 }
 
-/** A lease holds only keys of its own partition, and every region has its own leases. */
+/**
+ * The system key for the grant record. It must hash to the lease's partition, because a lease holds only keys of that
+ * partition. It includes the region, because every region has its own leases.
+ */
 function recordKey({ state, turn }: Partition, lease: string): string {
   const { slices, options } = turn;
   for (let number = 0; ; number++) {

@@ -3,14 +3,17 @@ import type { ReplicaLimits, ReplicaOptions } from '../turn/replica-api.ts';
 import type { Answer, WriteOperation } from '@skerry/api';
 import { updateRequestOf } from '../state/values/write-request.ts';
 
-/** What a write would have made too large, by how much, and which setting allows more; the other limits of types are fixed. */
+/**
+ * The error detail for a write that exceeds a limit of its type. It names the setting to raise if there is one; the
+ * other limits are fixed.
+ */
 export function limitDetail({ message, limit }: LimitError): string {
   return limit === 'valueBytesMax' ? `${message}; to allow more, raise limits.valueBytesMax on the nodes` : message;
 }
 
 /**
- * The answer to a write, with the numbers where it was refused for a limit of its type. The log keeps the code alone, so the write is
- * prepared once more on the value as it is now. Where that has room again, the answer stays as it was.
+ * Adds the sizes to a `LIMIT_EXCEEDED` response. The log stores only the error code, so the write is prepared again on
+ * the current value. If it no longer exceeds the limit, the response is unchanged.
  */
 export function withLimit(
   answer: Answer,

@@ -6,28 +6,31 @@ import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 import { leasedBy } from '../state/leases/lease-owner.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 
-/** Records that one tick looks at, and keys that it ends: a few milliseconds at most. */
+/**
+ * The maximum number of records that one tick scans, and of keys that it deletes. Together they take a few milliseconds
+ * at most.
+ */
 const looksMax = 512;
 const endsMax = 64;
 /**
- * The votes of global locks (`recipes/src/global/keys.ts`), which only their own lease may end. Eviction is unilateral, so the evicted
- * region may still vote, and a delete that reached it would let it vote for a second holder (I20).
+ * Matches the votes of global locks (`recipes/src/global/keys.ts`), which only their own lease may delete. Eviction is
+ * unilateral, so the evicted region may still vote, and a delete that reached it would let it vote for a second holder
+ * (I20).
  */
 const globalVoteKey = /^skerry\/(?:lock|election)\/.*@global\/vote\//s;
 
 /**
- * Leader: deletes the leased keys whose lease no longer exists, because their region was evicted, rebuilt or restored. A region that is
- * only silent may still have live holders, so its keys stay.
- *
- * Each delete has the lowest timestamp that follows the write's, so it removes nothing later. Two regions may therefore both delete
- * a lock, and a client that took it in between keeps it.
+ * Runs on the leader, and deletes leased keys whose lease no longer exists because its region was evicted, rebuilt or
+ * restored. A region that is merely unreachable may still have live lock holders, so its keys stay.
+ * Each delete has the lowest timestamp after the write's, so it removes no later write. Two regions may therefore both
+ * delete a lock, and a client that acquired it in between keeps it.
  */
 export class LostLeases {
   readonly #partition: PartitionCore;
   #deletes: ExactDeletes | null = null;
-  /** Of which logs all keys were looked at, or are being. */
+  /** The result of `#lostLogs`, as text, for the current or last scan. A different result restarts the scan. */
   #looked = '';
-  /** Where to go on looking; null: nowhere. */
+  /** The storage key at which the scan continues, or null if no scan is running. */
   #from: string | null = null;
 
   constructor(partition: PartitionCore) {
@@ -38,7 +41,7 @@ export class LostLeases {
     return this.#from !== null;
   }
 
-  /** What an earlier leader was about to end is not known. */
+  /** Restarts the scan, because the progress of the previous leader is unknown. */
   elected(): void {
     this.#looked = '';
     this.#from = null;
@@ -76,7 +79,10 @@ export class LostLeases {
     if (looks < looksMax) this.#from = null;
   }
 
-  /** The logs whose leases are lost. A log's text changes whenever more of its keys may have arrived. */
+  /**
+   * The region logs whose leases are lost, each with a progress marker that changes whenever more of its keys may have
+   * arrived.
+   */
   #lostLogs(): Map<ReplicaId, string> {
     const { state, turn } = this.#partition;
     const { header, regions } = state;
@@ -92,7 +98,7 @@ export class LostLeases {
     return lost;
   }
 
-  /** False: the log takes nothing now. */
+  /** Proposes the delete. Returns false if the proposal queue rejects it. */
   #end(key: string, value: Value): boolean {
     const deletes = (this.#deletes ??= new ExactDeletes(this.#partition));
     const command = deletes.command(key, value);

@@ -1,6 +1,6 @@
 import type { Asker, WriteEnd } from './waiting-writes.ts';
 
-/** Asks for somebody else, and waits no longer than he does. */
+/** Waits for an internal write on behalf of another caller, and stops waiting when that caller does. */
 export class OnBehalf implements Asker {
   readonly #isWanted: () => boolean;
   readonly tell: (end: WriteEnd) => void;

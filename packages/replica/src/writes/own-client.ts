@@ -5,15 +5,15 @@ import type { PartitionCore } from '../group/core.ts';
 
 export type IdSource = Pick<PartitionCore, 'turn' | 'regionState'>;
 
-/** A client id for what a leader writes by itself, born now like any other. */
+/** A new client ID for commands that a node issues itself. Like any client ID, it starts with its creation time. */
 export function ownClient({ turn, regionState }: IdSource): ClientId {
   return clientId(hex(Math.floor(regionState.clusterMs()), 12) + randomHex(turn.options.random, 10));
 }
 
-/** A client id that is this old is not used any more, so that the region has not forgotten it. */
+/** A client ID is replaced at this age, before the region could expire its session. */
 const ageMsMax = 3_600_000;
 
-/** Names the commands that this node adds to one partition for a client's request. */
+/** Generates IDs for the internal commands that this node adds to one partition while it serves a client's request. */
 export class OwnIds {
   #client: { readonly id: ClientId; readonly bornMs: number; last: number } | null = null;
   readonly #partition: IdSource;
@@ -22,7 +22,7 @@ export class OwnIds {
     this.#partition = partition;
   }
 
-  /** No result is kept, so a command that reaches the log after a later one ends with `SEQUENCE_ANSWERED`. */
+  /** No result is kept, so a command that reaches the log after a later one fails with `SEQUENCE_ANSWERED`. */
   next(): CommandId {
     const { turn } = this.#partition;
     if (this.#client === null || turn.now.monoMs - this.#client.bornMs > ageMsMax)

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { RegionsWorld } from '../testing/regions-world.ts';
 import { set, type Call } from '../testing/world.ts';
 
-/** Log entries of the first region for four writes in each of 300 ms. `sizes`: nodes of each region. */
+/**
+ * The number of log entries that the first region needs for four writes per millisecond over 300 ms. `sizes` has each
+ * region's node count.
+ */
 function entriesFor(sizes: readonly number[]): number {
   const world = new RegionsWorld({ nodes: [...sizes] });
   world.awaitLeaders();
@@ -21,6 +24,6 @@ function entriesFor(sizes: readonly number[]): number {
 }
 
 test.each([[[3]], [[3, 1]]])('many writes gather before they enter the log, with regions of %j nodes', (sizes) => {
-  // Without that nearly every one of the 300 turns has an entry of its own.
+  // Without batching, nearly each of the 300 turns would have its own entry.
   expect(entriesFor(sizes)).toBeLessThan(150);
 });

@@ -20,37 +20,46 @@ interface Item {
   readonly command: Uint8Array;
   readonly head: Head | null;
   readonly leased: Leased;
-  /** Number of the forward it came with. */
+  /** The number of the `forward` message that carried the command, or 0. */
   readonly forward: number;
-  /** The peer that forwarded it; null: of this node. */
+  /** The peer that forwarded the command, or null if it originated on this node. */
   readonly from: NodeId | null;
-  /** The call of this node behind it, if there is one. */
+  /** The waiting write on this node that the command belongs to, if any. */
   readonly write: { sends: number } | null;
-  /** How many writes it brings: many, if it is what another region sent. */
+  /** The number of writes in the command. A command with entries from another region contains many. */
   readonly operations: number;
-  /** What it makes nodes decode: bytes, and values of keys (see {@link Decoding}). */
+  /**
+   * The cost of applying the command: the bytes that nodes must decode, apart from the values of `keys` (see {@link
+   * Decoding}).
+   */
   readonly decodes: number;
   readonly keys: readonly string[];
 }
 
 const expireEveryMs = 1_000;
-/** One command ends a limited number of records. While more are due, the next follows after this pause, which is left to clients. */
+/**
+ * One `expire` command removes a limited number of records. While more are due, the next follows after this pause,
+ * which leaves time for clients.
+ */
 const expireBacklogPauseMs = 20;
 const expirePostponedMsMax = 60_000;
 /** While the state does not change, one scan for expired records covers this much time. */
 const expireLookAheadMs = 60_000;
 
-/** The leader's side of writing: packs the commands of a turn into as few log entries as the limits allow. */
+/** The leader's side of the write path: packs the commands of a turn into as few log entries as the limits allow. */
 export class Proposals implements ProposalQueue {
   readonly #partition: PartitionCore;
   #outbox: Item[] = [];
   #outboxBytes = 0;
-  /** Commands with an id that this leader has in the outbox or in the log and has not seen applied. */
+  /**
+   * The IDs of commands that are in the outbox or the log and not yet applied, by command kind. Used to drop
+   * duplicates.
+   */
   readonly #named: Map<Command['kind'], BySequence<true>> = new Map();
   #lastExpireMs = 0;
-  /** When to continue with what the last `expire` command left; null: it left nothing. */
+  /** When to continue with the records that the last `expire` command left, or null if it left none. */
   #backlogAtMs: number | null = null;
-  /** Since when an `expire` command has been waiting for a moment at which no lease is due. */
+  /** The time since which an `expire` command has been waiting for a moment at which no lease is due. */
   #postponedMs: number | null = null;
   /** In the state at index `applied`, nothing expires up to the cluster time `untilMs`. */
   #unexpired = { applied: -1, untilMs: 0 };
@@ -59,7 +68,7 @@ export class Proposals implements ProposalQueue {
   readonly #lostLeases: LostLeases;
   readonly #leaseEnds: LeaseEnds;
   readonly #history: HistoryUpkeep;
-  /** Held back until the leases that they name are gone. They count in the outbox's bytes. */
+  /** Commands that `LeaseEnds` holds back until their leases are gone. They count toward `#outboxBytes`. */
   #heldBack: Item[] = [];
   /** The latest cluster version that this leader has put into the log. */
   #proposedVersion: ClusterVersion = initialVersion;
@@ -71,19 +80,25 @@ export class Proposals implements ProposalQueue {
     this.#history = new HistoryUpkeep(partition, (command) => this.proposeTogether([command]));
   }
 
-  /** True while something waits to be proposed, or is looked for. */
+  /** True while commands wait to be proposed, or lease or expiry work is in progress. */
   get isWaiting(): boolean {
     const { isNew, isRunning } = this.#leaseEnds;
     return this.#outbox.length > 0 || this.#lostLeases.isLooking || this.#backlogAtMs !== null || isRunning || isNew;
   }
 
-  /** The region's log is one of a backup: a write would get the number and the name of one that was made since. Members may change. */
+  /**
+   * True if the region log was restored from a backup and must not be continued: a new write would reuse the number and
+   * the dot of a write made after the backup. Membership changes are still allowed.
+   */
   get isLogOver(): boolean {
     const { turn, state } = this.#partition;
     return turn.restored.has(state.header.origin);
   }
 
-  /** For the leader itself. False: too much waits already. */
+  /**
+   * Queues a command that originates on the leader. Returns false if it is rejected, for example because the queue is
+   * full.
+   */
   add(
     command: Uint8Array,
     write: { sends: number } | null,
@@ -92,7 +107,7 @@ export class Proposals implements ProposalQueue {
     return this.#put({ command, forward: 0, from: null, write, operations, decodes });
   }
 
-  /** Commands that a peer forwarded. */
+  /** Queues commands that a peer forwarded, and reports the rejected ones to it. */
   receive(
     from: NodeId,
     { number, commands }: { readonly number: number; readonly commands: readonly Uint8Array[] },
@@ -100,7 +115,8 @@ export class Proposals implements ProposalQueue {
     const partition = this.#partition;
     if (number === 0 && !partition.isLeader) return this.#relay(from, commands);
     const takes = partition.isLeader && partition.raft.quorumActive();
-    // A node that left the group, or lags, hands in over and over what is settled: the log need not hear of it again.
+    // A node that lags or has left the group keeps resending writes that are already promoted. Keep them out of the
+    // log.
     const news = commands.filter((command) => !this.#isSettled(command));
     const refused = news.filter(
       (command) => !takes || !this.#put({ command, forward: number, from, write: null, operations: 1, decodes: 0 }),
@@ -109,8 +125,8 @@ export class Proposals implements ProposalQueue {
   }
 
   /**
-   * Passes steps of transactions on to the leader, which their sender may be unable to reach. They may be repeated and reordered. They
-   * cannot circle: if the leader that this node knows has another leader, that one has a higher term.
+   * Forwards transaction steps to the leader, which their sender may be unable to reach. Steps may be repeated and
+   * reordered. They cannot loop: if the leader that this node knows has a different leader, that one has a higher term.
    */
   #relay(from: NodeId, commands: readonly Uint8Array[]): void {
     const { id, leader, turn } = this.#partition;
@@ -119,7 +135,7 @@ export class Proposals implements ProposalQueue {
     if (steps.length > 0) turn.send(leader, { kind: 'forward', partition: id, number: 0, commands: steps });
   }
 
-  /** The commands of the entry at `index` were applied: their like may be proposed again. */
+  /** Called when the entry at `index` was applied. Commands with the same IDs may then be proposed again. */
   applied(index: number, commands: readonly Command[]): void {
     const { turn, state } = this.#partition;
     const tookMs = this.#gathering.applied(index, turn.now.monoMs);
@@ -143,10 +159,10 @@ export class Proposals implements ProposalQueue {
     this.#gathering.reset();
   }
 
-  /** What was not proposed goes back to where it came from. */
+  /** Called when this node loses leadership. Returns the commands that were not proposed to their senders. */
   resigned(): void {
     for (const { command, head, from, forward, write } of [...this.#outbox, ...this.#heldBack]) {
-      // It may have begun to take effect: see `LeaseEnds`. So nobody may be told that it never will.
+      // A revocation may have begun to take effect (see `LeaseEnds`), so it must not be reported as never applied.
       if (head?.kind === 'leaseRevoke') continue;
       if (write !== null) write.sends--;
       if (from !== null) this.#refuse(from, forward, [command]);
@@ -162,7 +178,7 @@ export class Proposals implements ProposalQueue {
     this.#gathering.reset();
   }
 
-  /** Proposes what is in the outbox. What raft does not take now stays for a later turn. */
+  /** Proposes the commands in the outbox. Commands that Raft does not accept stay for a later turn. */
   propose(): void {
     const { raft, state, turn } = this.#partition;
     if (this.#partition.isLeader) {
@@ -216,7 +232,7 @@ export class Proposals implements ProposalQueue {
     if (isDue && this.proposeTogether([{ kind: 'finalize', version }])) this.#proposedVersion = version;
   }
 
-  /** Returns the bytes that it added. */
+  /** Appends the exact deletes that precede a revocation to `commands`, and returns their size in bytes. */
   #addDeletes(commands: Uint8Array[], revocation: Uint8Array, head: Head): number {
     const deletes = this.#leaseEnds.deletesBefore(revocation, this.#named.get('fence')?.get(head) === true);
     commands.push(...deletes);
@@ -241,7 +257,10 @@ export class Proposals implements ProposalQueue {
     }
   }
 
-  /** What a client gave up waiting for has begun to take effect, so it comes before its fence. */
+  /**
+   * Releases the held-back revocation with this ID. It may have begun to take effect, so it must enter the log before
+   * its fence.
+   */
   #releaseRevocation({ client, sequence }: Head): void {
     const at = this.#heldBack.findIndex(
       ({ head }) => head?.kind === 'leaseRevoke' && head.client === client && head.sequence === sequence,
@@ -275,7 +294,10 @@ export class Proposals implements ProposalQueue {
     };
   }
 
-  /** The name of this region's log. If it has none yet it gets one from the first batch, which must be the leader's own then. */
+  /**
+   * The ID of this region's log. A log without one derives it from its first batch, which must then carry the leader's
+   * own replica ID.
+   */
   #origin(): ReplicaId {
     const { id, raft, state, turn } = this.#partition;
     if (state.header.origin !== 0) return state.header.origin;
@@ -283,12 +305,12 @@ export class Proposals implements ProposalQueue {
     return originOf(turn.options.region, id, turn.options.replica);
   }
 
-  /** Puts a command of the leader itself into the log. */
+  /** Queues a command that the leader itself issues. */
   proposeOwn(command: Command): void {
     this.add(commandBytes(command), null);
   }
 
-  /** Leader, every tick: proposes the end of what is over. */
+  /** Runs on the leader in every tick, and proposes the removal of expired leases and records. */
   expireIfDue(): void {
     if (this.isLogOver) return;
     this.#lostLeases.tick();
@@ -307,8 +329,9 @@ export class Proposals implements ProposalQueue {
   }
 
   /**
-   * The `expire` command would end due leases with ordinary deletes, so it runs only while none is due, and in an entry that has the
-   * time of that check. If leases expire without a pause, it still has to run now and then for sessions and tombstones.
+   * Expiry in a cluster with other regions. The `expire` command would remove due leases with ordinary deletes, so it
+   * runs only while none is due, in an entry that has the time of that check. If leases expire continuously, it must
+   * still run occasionally for sessions and tombstones.
    */
   #expireReplicated(expire: Command): void {
     const { state, turn } = this.#partition;
@@ -336,7 +359,10 @@ export class Proposals implements ProposalQueue {
     };
   }
 
-  /** As {@link #isAnythingOver}, which scans the storage, but an idle partition scans only once in a while. */
+  /**
+   * Like {@link #isAnythingOver}, which scans the storage, but caches the result so that an idle partition rarely
+   * scans.
+   */
   #isExpireDue(clusterMs: number): boolean {
     const { applied } = this.#partition.state;
     if (applied !== this.#unexpired.applied) this.#unexpired = { applied, untilMs: Number.NEGATIVE_INFINITY };
@@ -360,14 +386,18 @@ export class Proposals implements ProposalQueue {
     );
   }
 
-  /** What is in the outbox or in the log already is as good as taken: repeating it would only make the log longer. */
+  /**
+   * Queues a command, and returns false if it is rejected. A duplicate of a command in the outbox or the log counts as
+   * accepted, and is dropped.
+   */
   #put(given: Omit<Item, 'head' | 'leased' | 'keys'>): boolean {
     const head = commandHead(given.command);
     if (head !== null && this.#named.get(head.kind)?.get(head) === true) return true;
     if (head === null && needsSafeEviction(this.#partition, given.command)) this.proposeOwn({ kind: 'safeEviction' });
     const { reseeding, split, clusterVersion } = this.#partition.state.header;
     if (head !== null && this.isLogOver) return false;
-    // A split waits for the transactions that hold keys, and the new state for the split.
+    // Reseeding blocks writes, except for transaction steps while a split closes: reseeding waits for the split, and
+    // the split for them.
     if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;
     if (this.#outboxBytes + given.command.length > this.#partition.turn.options.limits.queuedBytesMax) return false;
     if (head !== null) this.#namedOf(head.kind).set(head, true);

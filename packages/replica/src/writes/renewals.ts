@@ -4,8 +4,8 @@ import type { OwnIds } from './own-client.ts';
 import type { WriteEnd, WriteRequest } from './waiting-writes.ts';
 
 /**
- * Renews many leases for one request. Each renewal is a command of its own, which every version applies; what is spared is the
- * way from the client to the log and back, which costs several times as much.
+ * Renews many leases in one request. Each renewal is a separate command, which every version can apply. This saves the
+ * per-request path from the client to the log and back, which costs several times as much as the command.
  */
 export class Renewals {
   readonly #ids: OwnIds;

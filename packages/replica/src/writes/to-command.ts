@@ -3,7 +3,7 @@ import { commandIdOf } from '../state/command-id.ts';
 import type { Command, CommandId } from '../state/command.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
 
-/** The keys that a write concerns, each once. */
+/** The distinct keys that a write touches. */
 export function keysOf(operation: WriteOperation): string[] {
   if (operation.kind !== 'txn') return [operation.key];
   return [...new Set([...operation.compares, ...operation.then, ...operation.otherwise].map(({ key }) => key))];
@@ -18,7 +18,7 @@ export function withNote(id: WriteId, { operation, author }: ClientRequest): Wri
 
 const changingRegisters: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn', 'program']);
 
-/** null: it names a context that is none. */
+/** Converts a write operation to its log command. Returns null if an update carries an invalid causal context. */
 export function toCommand(
   operation: WriteOperation,
   writeId: WriteId,

@@ -2,24 +2,27 @@ import { BySequence } from '../turn/by-sequence.ts';
 import type { Command, CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 
-/** A consistent write that a client waits for at this node, until this node applies it or gives up. */
+/** A consistent write that a client waits for on this node, until this node applies it or gives up. */
 export interface WaitingWrite {
   readonly id: CommandId;
-  /** Encoded for the log. For a ticket that is being resolved: its fence. */
+  /** The command, encoded for the log. For a ticket that is being resolved, this is its fence. */
   readonly command: Uint8Array;
   readonly askers: Asker[];
-  /** It waits for pending writes of its keys to be promoted first. */
+  /** True while the write waits for the pending writes of its keys to be promoted. */
   gated: boolean;
-  /** How many times it was put in a log or sent to a leader without a refusal: 0 means no log has it through this node. */
+  /**
+   * How many times the write was proposed or sent to a leader without being rejected. If 0, it has reached no log
+   * through this node.
+   */
   sends: number;
-  /** Another node may have put it in a log. */
+  /** True if another node may already have put the write in a log. */
   retry: boolean;
   lastSentMs: number;
-  /** Number of the forward that carried it last; 0: none, or it was refused. */
+  /** The number of the last `forward` message that carried the write, or 0 if there was none or it was rejected. */
   lastForward: number;
-  /** It counts in the bytes on their way to the leader. */
+  /** True while the write counts toward the bytes in flight to the leader. */
   inFlight: boolean;
-  /** A fence for it was asked for. */
+  /** True once a fence for the write has been requested. */
   fencing: boolean;
 }
 
@@ -32,33 +35,34 @@ export interface WriteRequest {
   readonly asker: Asker;
 }
 
+/** A caller that waits for the outcome of a write. */
 export interface Asker {
-  /** Told how the write ended, once, while this is open. */
+  /** Receives the outcome of the write. It is called at most once, and only while `open` is true. */
   tell: (end: WriteEnd) => void;
   open: boolean;
 }
 
-/** The first end counts. */
+/** Delivers the outcome to a caller. Only the first outcome is delivered. */
 export function tell(asker: Asker, end: WriteEnd): void {
   if (!asker.open) return;
   asker.open = false;
   asker.tell(end);
 }
 
-/** How a write ends for its askers. */
+/** The outcome of a write, as reported to its callers. */
 export type WriteEnd =
   | CommandResult
-  /** Never in a log, and never will be. */
+  /** The write never reached a log, and never will. */
   | { readonly kind: 'timedOut' }
-  /** It may be in a log that nobody can read now. */
+  /** The write may be in a log, but its outcome cannot be determined now. */
   | { readonly kind: 'undecided' }
-  /** The log had no room for it, so it certainly has no effect. */
+  /** The log had no room for the write, so it definitely has no effect. */
   | { readonly kind: 'overloaded' };
 
 /** Open writes of one partition, by (client, sequence). */
 export class WaitingWrites {
   readonly #byId: BySequence<WaitingWrite> = new BySequence();
-  /** Not gated and to be sent, in order. */
+  /** The writes that are ready to be sent, in order. Gated writes are not included. */
   #queue: WaitingWrite[] = [];
   #bytesInFlight = 0;
 
@@ -66,12 +70,12 @@ export class WaitingWrites {
     return this.#byId.size;
   }
 
-  /** Of those that may go to the leader now. */
+  /** The number of writes that are ready to be sent to the leader. */
   get queuedCount(): number {
     return this.#queue.length;
   }
 
-  /** Something is on its way to the leader and not answered. */
+  /** True if any write was sent to the leader and has no outcome yet. */
   get isAnyInFlight(): boolean {
     return this.#bytesInFlight > 0;
   }
@@ -94,7 +98,7 @@ export class WaitingWrites {
     return queue.filter((write) => this.#byId.get(write.id) === write);
   }
 
-  /** Ends the write for all its askers. */
+  /** Removes the write, and returns its callers so that they can be notified. */
   end(write: WaitingWrite): readonly Asker[] {
     this.remove(write);
     return write.askers;
@@ -105,7 +109,10 @@ export class WaitingWrites {
     if (this.#byId.get(write.id) === write) this.#byId.delete(write.id);
   }
 
-  /** True if the write may go to the leader now: its bytes, with those under way, stay within `bytesMax`. */
+  /**
+   * Marks the write as in flight. Returns false if that would take the bytes in flight above `bytesMax`; a sole write
+   * is always allowed.
+   */
   launch(write: WaitingWrite, bytesMax: number): boolean {
     if (write.inFlight) return true;
     if (this.#bytesInFlight > 0 && this.#bytesInFlight + write.command.length > bytesMax) return false;

@@ -13,23 +13,29 @@ import {
 } from './waiting-writes.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';
 
-/** The quorum-less writes that this node holds. A consistent write waits until those of its keys are promoted. */
+/** The pending quorum-less writes on this node. A consistent write waits until those for its keys are promoted. */
 export interface HeldWrites {
   readonly isEmpty: () => boolean;
-  /** `isOpen`: somebody still wants `run` to be called. */
+  /**
+   * Calls `run` once the pending writes of `keys` are promoted. `isOpen` returns whether the caller is still waiting.
+   */
   readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
 }
 
 const isClosed = ({ open }: Asker): boolean => !open;
 
 const checkEveryMs = 100;
-/** Bytes of commands on their way to the leader; the others wait here, where waiting costs nobody anything. */
+/**
+ * The maximum bytes of commands in flight to the leader. Further commands wait on this node, where they put no load on
+ * the leader.
+ */
 const bytesInFlightMax = 8 * 1_024 * 1_024;
 
 /**
- * Consistent writes that clients wait for at this node. The node hands each to the leader, and again when the leader
- * changes or nothing is heard, which is safe because the state machine applies a (client, sequence) once; it answers
- * when it has applied the result itself. So an acknowledged write is in the local view of the node that acknowledged it.
+ * The consistent writes that clients wait for on this node. The node sends each write to the leader, and resends it
+ * after a leader change or a timeout. That is safe because the state machine applies each (client, sequence) once. The
+ * node responds when it has applied the write itself, so an acknowledged write is visible to local reads on the node
+ * that acknowledged it.
  */
 export class Writes {
   readonly ownIds: OwnIds;
@@ -63,7 +69,7 @@ export class Writes {
     let write = this.#waiting.find(id);
     const isRetry = retry || write?.retry === true;
     if (write !== null && write.gated && write.askers.every(isClosed)) {
-      // Nobody waited for it any more, so its gate may be forgotten.
+      // All earlier callers stopped waiting, so `HeldWrites` may have dropped the callback that releases this write.
       this.#waiting.remove(write);
       write = null;
     }
@@ -104,19 +110,22 @@ export class Writes {
     this.#waiting.enqueue(write);
   }
 
-  /** Blocks until it is known what became of `id`: its fence goes into the log, and whichever is first decides. */
+  /** Determines the outcome of the write `id` by proposing its fence. Whichever of the two is applied first decides. */
   resolve(id: CommandId, asker: Asker, timeoutMs: number | null): void {
     this.submit({ command: { kind: 'fence', id }, keys: [], retry: true, timeoutMs, asker });
   }
 
-  /** This node applied a command. */
+  /** Called when this node has applied a command. */
   applied(id: CommandId, result: CommandResult): void {
     const write = this.#waiting.size === 0 ? null : this.#waiting.find(id);
     if (write !== null) this.#answer(this.#waiting.end(write), result);
     else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.applied(this.#partition.id);
   }
 
-  /** A snapshot replaced the state: results of entries that this node never saw are in it. */
+  /**
+   * Called when a snapshot has replaced the state. The snapshot may contain the results of entries that this node never
+   * applied.
+   */
   installed(): void {
     for (const write of [...this.#waiting.all()]) {
       const known = this.#knownResult(write.id);
@@ -124,12 +133,14 @@ export class Writes {
     }
   }
 
-  /** Nobody waits for these any more, and whoever comes with the same id may want something else. */
+  /**
+   * Drops the writes that no caller waits for, because a later request with the same ID may carry a different command.
+   */
   dropUnwanted(): void {
     for (const write of [...this.#waiting.all()]) if (write.askers.every(isClosed)) this.#waiting.remove(write);
   }
 
-  /** The receiver of a forward did not take these. */
+  /** Requeues the writes that the receiver of a `forward` message rejected. */
   refused({
     number,
     ids,
@@ -139,7 +150,7 @@ export class Writes {
   }): void {
     for (const id of ids) {
       const write = this.#waiting.find(id);
-      // A refusal counts once, and not if the write was sent again since.
+      // Count a rejection only once, and ignore it if the write has been resent since.
       if (write === null || write.lastForward !== number || number === 0) continue;
       write.lastForward = 0;
       write.sends--;
@@ -158,10 +169,11 @@ export class Writes {
     }
   }
 
-  /** Hands what is queued to the leader, if there is one that can commit it. */
+  /** Sends the queued writes to the leader, if there is a leader that can commit them. */
   send(): void {
     if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#partition.canPropose) return;
-    // A restored region takes writes once its leader has begun a new log, which it does right after its election.
+    // A restored region accepts writes once its leader has started a new region log, which it does right after its
+    // election.
     if (this.#gathers() || (this.#partition.isLeader && this.#partition.proposals.isLogOver)) return;
     const commands: Uint8Array[] = [];
     const { turn, proposals, isLeader } = this.#partition;
@@ -198,7 +210,7 @@ export class Writes {
     this.#lastCheckMs = turn.now.monoMs;
     const before = turn.now.monoMs - turn.options.timing.forwardRetryMs;
     for (const write of [...this.#waiting.all()]) {
-      // Nobody waits any more. What was sent may still be applied; what was not, will not be.
+      // No caller is waiting. The write may still be applied if it was sent, and never will be otherwise.
       if (write.askers.every(isClosed)) {
         this.#waiting.remove(write);
         continue;
@@ -223,7 +235,10 @@ export class Writes {
     turn.send(leader, { kind: 'forward', partition: id, number, commands });
   }
 
-  /** Never proposed, so it certainly has no effect through this node. */
+  /**
+   * Handles a write that the leader's queue rejected. It fails as overloaded only if no earlier attempt may have
+   * reached a log.
+   */
   #overloaded(write: WaitingWrite): void {
     this.#waiting.landed(write);
     if (write.sends > 0 || write.retry) {

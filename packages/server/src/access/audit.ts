@@ -15,7 +15,10 @@ type Operation = ClientRequest['operation'];
 /** A transaction with more audited keys takes several lines. */
 const keysPerLine = 16;
 
-/** Records who did what: always for administration, and for keys under chosen prefixes. Its lines ignore the log level. */
+/**
+ * The audit log. It records all administrative requests, and requests for keys under the configured prefixes. Its
+ * entries are written at every log level except `silent`.
+ */
 export class Audit {
   #log: Logger;
   #prefixes: readonly string[];
@@ -25,13 +28,16 @@ export class Audit {
     this.#prefixes = prefixes;
   }
 
-  /** Settings changed, the log's own among them. */
+  /** Applies reloaded settings, which may include the log level. */
   configure(log: Logger, prefixes: readonly string[]): void {
     this.#log = loudly(log);
     this.#prefixes = prefixes;
   }
 
-  /** Records an access decision. `refused` null: the request is passed on, and {@link ended} records it if it is administration. */
+  /**
+   * Records an access decision. `refused` is the reason for a rejection, or null if the request was allowed. An allowed
+   * administrative request is recorded later, by {@link ended}.
+   */
   note(who: string, { operation }: Pick<ClientRequest, 'operation'>, refused: string | null): void {
     if (isAdministration(operation)) {
       const { kind, ...details } = operation;
@@ -43,7 +49,8 @@ export class Audit {
     if ('skipSchema' in operation)
       return this.#noteKeys(who, `${operation.kind} without schemas`, { keys: keysNamedBy(operation), refused });
     if (this.#prefixes.length === 0) return;
-    // A revocation deletes the lease's keys without naming them. The lines that attached them name the lease.
+    // A revocation deletes the lease's keys without naming them. The entries for the writes that attached them name the
+    // lease.
     const lease = 'lease' in operation ? { lease: operation.lease } : {};
     if (operation.kind === 'leaseRevoke')
       return this.tell(who, operation.kind, { keys: [operation.key], ...lease, refused });
@@ -76,7 +83,9 @@ export class Audit {
     }
   }
 
-  /** Records the result of an administrative request. `answer` null: the caller left before there was one. */
+  /**
+   * Records the result of an administrative request. `answer` is null if the caller disconnected before the response.
+   */
   ended(who: string, { kind, ...details }: Operation, answer: NodeAnswer | null): void {
     if (answer === null) return this.tell(who, kind, { ...details, unknown: 'the caller stopped waiting' });
     if (answer.kind !== 'error') return this.tell(who, kind, details);
@@ -85,7 +94,10 @@ export class Audit {
     this.tell(who, kind, { ...details, [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` });
   }
 
-  /** `refused` says why it was not done, and `unknown` why it may not have been. */
+  /**
+   * Writes one audit entry. The detail `refused` is the reason for a rejection, and `unknown` the reason why the
+   * outcome is unknown.
+   */
   tell(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
     const outcome = refused !== null ? ' refused' : 'unknown' in details ? ', outcome unknown' : '';
     this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
@@ -103,6 +115,6 @@ export class Audit {
 }
 
 function loudly(log: Logger): Logger {
-  // Whoever wants no log at all gets none.
+  // The level `silent` disables the audit log too.
   return log.child({ audit: true }, log.level === 'silent' ? {} : { level: 'info' });
 }

@@ -4,7 +4,7 @@ import type { Meter } from './rate-limit.ts';
 import type { Rights } from './rights.ts';
 import type { Caller } from './table.ts';
 
-/** Stands for another caller, optionally with its own treatment of requests above the rate limit. */
+/** Delegates to another caller, optionally with its own treatment of requests above the rate limit. */
 export class CallerView implements Caller {
   protected target: Caller;
   readonly overLimit: OverLimit | undefined;

@@ -5,10 +5,10 @@ import { needsOperate } from './decide.ts';
 import { allRights, type Rights } from './rights.ts';
 import { anyone, type Caller } from './table.ts';
 
-/** Pages cannot set headers of a WebSocket; they offer the token as a protocol beside the real one. */
+/** Browsers cannot set headers on a WebSocket, so they send the token as an additional subprotocol with this prefix. */
 const protocolPrefix = 'skerry.token.';
 
-/** The token that a request or the upgrade to a WebSocket brings; null: none. */
+/** The token of an HTTP request or a WebSocket upgrade, or null if there is none. */
 export function tokenOf(headers: IncomingHttpHeaders): string | null {
   const [, bearer] = /^Bearer +(.+)$/i.exec(headers.authorization ?? '') ?? [];
   if (bearer !== undefined) return bearer;
@@ -20,13 +20,15 @@ export function tokenOf(headers: IncomingHttpHeaders): string | null {
 const callers = new WeakMap<IncomingMessage, Caller | null>();
 const senders = new WeakMap<IncomingMessage, string>();
 
-/** From now on the request is that of `caller`; null: of the node itself. */
+/** Sets the caller of the request. Null means the node itself. */
 export function setCaller(request: IncomingMessage, caller: Caller | null): void {
   callers.set(request, caller);
   if (caller !== null) senders.set(request, caller.name);
 }
 
-/** The name of whoever sent the request, also after it has become the node's own, or has deleted its own token. */
+/**
+ * The name of the original caller, even after the request has become the node's own or has deleted the caller's token.
+ */
 export function senderOf(request: IncomingMessage): string {
   return senders.get(request) ?? 'an unidentified caller';
 }
@@ -35,7 +37,7 @@ export function callerOf(request: IncomingMessage): Caller | null {
   return callers.has(request) ? (callers.get(request) ?? null) : anyone;
 }
 
-/** For an answer of this code: when the caller may come again. */
+/** The `Retry-After` header for a response with this error code, if it needs one. */
 export function retryAfter(request: IncomingMessage, code: ErrorCode): { readonly 'retry-after'?: string } {
   if (code !== 'RATE_LIMITED') return {};
   const waitMs = callerOf(request)?.meter()?.waitMs(Date.now()) ?? 0;
@@ -50,7 +52,7 @@ export function rightsOf(request: IncomingMessage): Rights {
   return rights;
 }
 
-/** Returns the caller's name. Throws {@link HttpError} unless the caller may operate. */
+/** Returns the caller's name. Throws {@link HttpError} unless the caller has the `operate` right. */
 export function requireOperate(request: IncomingMessage): string {
   const caller = callerOf(request);
   if (caller === null) return 'the node itself';

@@ -11,7 +11,7 @@ function ask(operation: Operation, rights: Rights): Decision {
   return decide({ operation, timeoutMs: null }, rights);
 }
 
-/** Reads, writes and watches app/, reads shared/ and a/. */
+/** May read, write and watch `app/`, and read `shared/` and `a/`. */
 const app = new Rights([
   { prefix: 'app/', allow: ['read', 'write', 'watch'] },
   { prefix: 'shared/', allow: ['read'] },
@@ -79,7 +79,7 @@ test.each(administration)('administration needs operate: $kind', (operation) => 
   expect(ask({ kind: 'get', key: 'app/x', consistent: true }, operator).kind).toBe('refuse');
 });
 
-/** A store of these keys, asked page by page as clients do. */
+/** Lists a store that contains `keys` page by page, as a client does. */
 function listed(prefix: string, rights: Rights, { keys = stored, limit = 2 } = {}): string[] {
   const found: string[] = [];
   const asked = new Set<string>();
@@ -87,7 +87,7 @@ function listed(prefix: string, rights: Rights, { keys = stored, limit = 2 } = {
     expect(asked).not.toContain(after);
     asked.add(after);
     const page = pageOf({ kind: 'list', prefix, after, limit, consistent: true, keysOnly: true }, rights, keys);
-    // Neither an entry nor where the next page begins may tell of a key that may not be read.
+    // Neither an entry nor `next` may reveal a key that the caller may not read.
     if (page.next !== null && keys.includes(page.next)) expect(rights.may('read', page.next)).toBe(true);
     found.push(...page.entries.map(({ key }) => key));
     after = page.next;

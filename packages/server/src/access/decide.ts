@@ -14,20 +14,20 @@ type TxnOperation = Extract<Operation, { kind: 'txn' }>;
 export const needsOperate = 'this operation requires a role that allows "operate"';
 const needsWrite = 'a lease requires a role that allows "write" on some prefix';
 
-/** Takes out of an answer what its caller may not see; null: nothing is left to tell. */
+/** Removes from a response everything that its caller may not see. Returns null if nothing is left to send. */
 export type Show = (answer: NodeAnswer, rights: Rights) => NodeAnswer | null;
 
 export type Decision =
-  /** `request` is what the replica is asked. `show` null: the answer is handed on as it is. */
+  /** Pass `request` to the replica. If `show` is null, the response is returned unfiltered. */
   | { readonly kind: 'pass'; readonly request: ClientRequest; readonly show: Show | null }
-  /** The replica need not be asked. */
+  /** Respond directly, without the replica. */
   | { readonly kind: 'answer'; readonly answer: Answer }
-  /** For the caller to read. */
+  /** Reject the request. `why` is shown to the caller. */
   | { readonly kind: 'refuse'; readonly why: string };
 
 /**
- * The one place where it is decided who may do what, for every way in which a node can be asked. A key that is named must be
- * allowed, whether it is there or not. Of listings, watches and the ledger, what may not be read is not there.
+ * Authorizes a request. All APIs go through this function. A request that names a key needs the right to that key,
+ * whether or not the key exists. Lists, watches and the conflict ledger omit the keys that the caller may not see.
  */
 export function decide(request: ClientRequest, rights: Rights): Decision {
   const { operation } = request;
@@ -61,13 +61,13 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'leaseKeepAlive':
     case 'renewLeases':
     case 'leaseRevoke':
-      // What the lease itself needs is decided in `leases.ts`.
+      // Access to the lease itself is checked in `leases.ts`.
       if (operation.key !== '') return named(request, rights, [['write', operation.key]]);
       return rights.under('write', '').length > 0 ? pass(request) : { kind: 'refuse', why: needsWrite };
-    // The replica leaves out what the caller may not read: see `withViewer`.
+    // The replica omits the leases and keys that the caller may not read (see `withViewer`).
     case 'leases':
       return pass(request);
-    // It answers what stands there.
+    // A failed swap returns the current value, so it needs read access too.
     case 'swap':
       return named(request, rights, [
         ['read', operation.key],
@@ -84,7 +84,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'watch':
       if (!operation.prefix && !rights.may('watch', operation.key))
         return named(request, rights, [['watch', operation.key]]);
-      // What is allowed may change while it is open, but where there are no rules.
+      // Rights can change while the watch is open, so filter its events unless no rules apply.
       return pass(
         narrowed(request, operation.key, allowedUnder(rights, 'watch', operation.key)),
         rights === allRights && isOthers(operation.key) ? null : showWatch,
@@ -217,7 +217,7 @@ function keysOf({ compares, then, otherwise }: TxnOperation): (readonly [KeyActi
   return [...compares.map(({ key }): readonly [KeyAction, string] => ['read', key]), ...operations];
 }
 
-/** Nothing under `prefix` is the system's own. */
+/** True if no system key can start with `prefix`. */
 function isOthers(prefix: string): boolean {
   return !ownPrefix.startsWith(prefix) && !isOwnKey(prefix);
 }
@@ -226,7 +226,7 @@ const showWatch: Show = (answer, rights) => {
   if (answer.kind !== 'watch') return answer;
   const events = filterList(answer.events, ({ key }) => rights.may('watch', key));
   if (events === answer.events) return answer;
-  // The next page of a state or a backlog waits for this one, and `behind` is news even without events.
+  // Send even an empty page if the next page of a state or backlog waits for it, or if it reports `behind`.
   const isNeeded = events.length > 0 || answer.reset !== undefined || answer.more === true || answer.behind === true;
   return isNeeded ? { ...answer, events } : null;
 };
@@ -245,12 +245,15 @@ const showLockRegions: Show = (answer, rights) => {
   return { ...answer, rules: answer.rules.filter(({ prefix }) => concerns(prefix)) };
 };
 
-/** In `next` of a page, behind all keys of the system: the next page begins with the prefix that follows. No key looks so. */
+/**
+ * A marker in a page's `next` that sorts after all system keys. The next page starts at the prefix that follows the
+ * marker. No real key has this form.
+ */
 const jump = `${ownPrefix}~`;
 
 /**
- * A listing of which parts may be read is answered part by part, so that neither an entry nor `next` tells of what lies between
- * them. A page ends with its part, and may be empty.
+ * Lists the readable prefixes (*parts*) one after another, so that neither an entry nor `next` reveals the keys between
+ * them. A page never extends past its part, and may be empty.
  */
 function decideList(request: ClientRequest, operation: ListOperation, rights: Rights): Decision {
   const { prefix, after } = operation;
@@ -260,7 +263,8 @@ function decideList(request: ClientRequest, operation: ListOperation, rights: Ri
   if (part === undefined) return { kind: 'answer', answer: { kind: 'list', entries: [], next: null, timeout: false } };
   const following = parts[at + 1] ?? null;
   if (part === prefix && isOthers(prefix)) return { kind: 'pass', request, show: null };
-  // A jump to this part begins it, unless the system's own keys, which it lies behind, are in the part.
+  // A `jump` to this part starts at the part's beginning, unless the part contains the system keys, which the marker
+  // then skips.
   const isWithin = after.startsWith(part) && (ownPrefix.startsWith(part) || !after.startsWith(jump));
   // A page that began among the system's keys would reveal whether one follows.
   const asked = { ...operation, prefix: part, after: !isWithin ? '' : rights.hides(after) ? jump : after };
@@ -271,7 +275,7 @@ function decideList(request: ClientRequest, operation: ListOperation, rights: Ri
   };
 }
 
-/** Whether all keys under `part` lie before `after`. */
+/** True if all keys under `part` sort before `after`. */
 function isDone(part: string, after: string): boolean {
   const place = after.startsWith(jump) ? after.slice(jump.length) : after;
   return !place.startsWith(part) && compareText(part, place) < 0;

@@ -12,7 +12,7 @@ export interface Delayed {
 export interface DelaysHost<R> {
   nowMs(): number;
   later(delayMs: number, run: () => void): void;
-  /** The request's turn has come, and the limit has counted it. */
+  /** Called when the rate limit has admitted and counted the request. */
   start(request: R): void;
 }
 

@@ -12,7 +12,7 @@ import type { Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
 
-/** True of the operations that can use delivery records, if they name one or a prefix of them. */
+/** True if the operation can use delivery records, and names a record or a prefix of records. */
 export function namesRecord(operation: Operation): boolean {
   switch (operation.kind) {
     case 'get':
@@ -43,18 +43,18 @@ export function rightsFor(operation: Operation, rights: Rights): Rights {
   return namesRecord(operation) ? rights.withRecords : rights;
 }
 
-/** The rights that decide a key which a request reaches without naming it: through a lease, a ticket or a receipt. */
+/** The rights that apply to a key which a request reaches without naming it: through a lease, a ticket or a receipt. */
 export function rightsOver(key: string, rights: Rights): Rights {
   return isRecord({ key }) ? rights.withRecords : rights;
 }
 
-/** A check that needs the responses to queries of the node itself. `refusal` returns null if the request may go on. */
+/** A check that needs the responses to the node's own queries. `refusal` returns null if the request may proceed. */
 export interface RecordCheck {
   readonly queries: readonly ClientRequest[];
   readonly refusal: (answers: readonly Answer[]) => Answer | null;
 }
 
-/** Refuses malformed keys, large reports and nested prefixes. Null if the request may go on without a check. */
+/** Rejects malformed keys, large reports and nested prefixes. Returns null if the request needs no check. */
 export function recordCheck({ operation, timeoutMs }: ClientRequest): RecordCheck | null {
   const steps = operation.kind === 'txn' ? [...operation.then, ...operation.otherwise] : [operation];
   const claimed = new Set<string>();
@@ -75,7 +75,10 @@ function refusing(detail: string): RecordCheck {
   return { queries: [], refusal: () => badRequest(detail) };
 }
 
-/** Refuses to apply to a prefix that contains, or lies in, another applied one, because the two owners would erase each other's keys. */
+/**
+ * Rejects an apply to a prefix that contains, or lies in, another applied prefix, because the two owners would erase
+ * each other's keys.
+ */
 function nestingCheck(prefix: string, timeoutMs: ClientRequest['timeoutMs']): RecordCheck {
   const key = recordKey('apply', prefix);
   const prefixes = [recordsUnder('apply', prefix), ...prefixesAbove(prefix).map((above) => recordKey('apply', above))];

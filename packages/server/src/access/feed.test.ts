@@ -6,7 +6,7 @@ import { RulesFeed } from './feed.ts';
 import { KeptRules } from './kept-rules.ts';
 import { roleKey, schemaPrefix } from './records.ts';
 
-/** A start of a node on this disk. `known` is what the feed has put in force. */
+/** Starts a node's feed on this disk. `known` contains the rules that the feed has applied. */
 function start(disk: Map<string, Uint8Array>) {
   const written: string[] = [];
   const kept = new KeptRules({

@@ -7,11 +7,11 @@ import { accessPrefix, type RuleChange } from './records.ts';
 const retryDelayMs = 200;
 
 /**
- * Follows the records of access rules and schemas through a watch of the node itself. The watch shows what this node has applied, so the
- * rules also hold without a quorum. Until its first state arrives, the records that the node kept on its disk apply.
+ * Keeps the access rules and schemas current through an internal watch. The watch shows what this node has applied, so
+ * the rules also work without a quorum. Until its initial state arrives, the records cached on the node's disk apply.
  */
 export class RulesFeed implements RequestOwner {
-  /** True if the node has known the rules before this start. */
+  /** True if an earlier start cached the rules on disk. */
   readonly hasKeptRules: boolean;
   readonly #requests: OpenRequests;
   readonly #apply: (changes: readonly RuleChange[]) => void;
@@ -69,7 +69,7 @@ export class RulesFeed implements RequestOwner {
     if (isPage && this.#handle !== null) this.#requests.watchReady(this.#handle);
   }
 
-  /** The deletions that the end of a state implies. */
+  /** On the last page of a full state, returns deletions for the known records that the state did not contain. */
   #missingFrom({ events, reset }: WatchPage): RuleChange[] {
     if (reset !== undefined) for (const { key } of events) this.#keys.add(key);
     if (reset !== 'last') return [];
@@ -78,7 +78,7 @@ export class RulesFeed implements RequestOwner {
     return missing.map((key) => ({ key, value: null }));
   }
 
-  /** Returns the changes that make a difference. */
+  /** Applies the changes to `#records`, and returns those that changed something. */
   #record(changes: readonly RuleChange[]): RuleChange[] {
     return changes.filter(({ key, value }) => {
       const known = this.#records.get(key);

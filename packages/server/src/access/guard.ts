@@ -6,23 +6,25 @@ import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { bytesIn, overLimitOf } from './rate-limit.ts';
 import { leaseOwner, type Caller } from './table.ts';
 
-/** What requests of others than the node itself depend on. */
+/** The access-control state that is needed to authorize a client's request. */
 export interface RequestAccess {
   readonly audit: Audit | null;
-  /** False: the node does not know yet who may do what. */
+  /** False until the node has loaded the access rules. */
   readonly isKnown: boolean;
-  /** Access control is on. Default: false. */
+  /** True if access control is on. Default: false. */
   readonly isOn?: boolean;
-  /** The cluster writes the formats of this release. Default: true. */
+  /** True if the cluster writes the formats of this release. Default: true. */
   readonly isFinalized?: () => boolean;
-  /** Milliseconds from any origin. */
+  /** The current time in milliseconds, from any origin. */
   readonly nowMs: () => number;
 }
 
-/** What becomes of a request: it is put to the replica, or answered at once. */
+/** The result of authorization: either a request to pass to the replica, or an immediate response. */
 export type Judgement = { readonly request: ClientRequest; readonly show: Show | null } | { readonly answer: Answer };
 
-/** The replica must answer `queries` before the request can be judged. `conclude` receives the responses in their order. */
+/**
+ * An authorization that first needs the replica's responses to `queries`. `conclude` receives them in the same order.
+ */
 export interface Inquiry {
   readonly queries: readonly ClientRequest[];
   readonly conclude: (answers: readonly Answer[]) => Judgement;
@@ -30,7 +32,7 @@ export interface Inquiry {
 
 export interface Sender {
   readonly caller: Caller;
-  /** The request came through the native protocol. */
+  /** True if the request arrived through the native protocol. */
   readonly isNative: boolean;
 }
 
@@ -38,7 +40,9 @@ export function needsFinalization(what: string): string {
   return `${what} need a finalized cluster; upgrade every node, then run skerry upgrade finalize`;
 }
 
-/** Decides every request that is not the node's own. */
+/**
+ * Authenticates, rate-limits, authorizes and audits a request. Every request except the node's own passes through here.
+ */
 export function judge(
   request: ClientRequest,
   { caller, isNative }: Sender,
@@ -48,7 +52,7 @@ export function judge(
   if (!isKnown) return { answer: { kind: 'error', code: 'NO_LEADER', detail: 'the node is not ready yet' } };
   const rights = caller.rights();
   if (rights === null) return refuseToken({ request, caller, audit });
-  // Whoever asks for what it may not have asks, too.
+  // Count the request before authorizing it, so that forbidden requests also count against the rate limit.
   const tooMuch = count(request, caller, nowMs);
   if (tooMuch !== null) {
     audit?.note(caller.name, request, tooMuch);
@@ -118,7 +122,10 @@ function inquire(
   return { queries, conclude };
 }
 
-/** For a watch that the node restarts. It is not rate-limited: a client that is told to retry would resume from its cursor, without the state. */
+/**
+ * Authorizes a watch that the node restarts. It is not rate-limited, because a client that had to retry would resume
+ * from its cursor and miss the state.
+ */
 export function authorize(request: ClientRequest, caller: Caller, { audit }: RequestAccess): Judgement {
   const rights = caller.rights();
   const asked = { request, caller, audit };
@@ -142,11 +149,11 @@ function count({ operation }: ClientRequest, caller: Caller, nowMs: () => number
   const meter = caller.meter();
   if (meter === null) return null;
   const overLimit = caller.overLimit ?? overLimitOf(operation);
-  // Such a request was counted when its turn came.
+  // A delayed request was already counted when `Delays` released it.
   if (overLimit === 'delay') return null;
   const bytes = meter.countsBytes ? bytesIn(operation) : 0;
   if (overLimit === 'refuse') return meter.enter(bytes, nowMs());
-  // Renewals leave no debt, which would grow without a bound and lock their caller out.
+  // Renewals leave no debt, which could grow without bound and lock their caller out.
   if (!meter.hasDelayed) meter.take(bytes, nowMs());
   return null;
 }

@@ -4,7 +4,7 @@ import { keysNamedBy } from './decide.ts';
 interface HeldWrite {
   readonly handle: RequestHandle;
   readonly keys: readonly string[];
-  /** Null until the write's check has ended. */
+  /** Null until the write's check has finished. */
   send: (() => void) | null;
 }
 

@@ -83,7 +83,7 @@ afterAll(async () => {
   await secure.region.stop();
 });
 
-/** Each resolves to everything that the caller is told. A watch is read up to its first response. */
+/** Each transport resolves to everything that the caller receives. A watch is read up to its first response. */
 const transports = {
   async gRPC(name: MethodName, request: Plain, given: string | null): Promise<string> {
     const headers = given === null ? {} : { token: given };

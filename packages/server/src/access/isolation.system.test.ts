@@ -17,13 +17,14 @@ import { ConsulClient } from '../testing/consul-client.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 
 /*
- * I17: a token for `shop/` tries every operation, route and handle on what belongs to an administrator. Each must be rejected, or
- * answered without the secret key and its value. A new operation or route fails this test until it has a row.
+ * I17: a token for `shop/` tries every operation, route and handle on an administrator's data. Each attempt must be
+ * rejected, or succeed without revealing the secret key or its value. A new operation or route fails this test until it
+ * has a row.
  */
 
 type Operation = RequestMessage['operation'];
 
-/** What the administrator was given, and the other token has learned. */
+/** Handles that were issued to the administrator, and that the other token's holder has learned. */
 interface Handles {
   readonly ticket: string;
   readonly receipt: string;
@@ -49,7 +50,7 @@ const program = (...steps: ProgramStep[]): Operation => ({ kind: 'program', step
 const isSecret = { interval: { key }, relation: '=', operand: { kind: 'value', value } } as const;
 const branch = { kind: 'branch', conditions: [], then: [], otherwise: [] } as const;
 
-/** `expected` is a pattern for the error code or the kind of the answer. */
+/** `expected` is a pattern for the error code or the kind of the response. */
 const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
   get: [
     ['FORBIDDEN', { kind: 'get', key, consistent: true }],
@@ -317,7 +318,7 @@ describe('over WebSocket', () => {
     const operation = typeof given === 'function' ? given(handles) : given;
     const answer = await shop.ask(operation);
     expect(`${operation.kind} ${outcomeOf(answer)}`).toMatch(new RegExp(`^${kind} (${expected})$`));
-    // Later batches of a watch arrive before this answer.
+    // Later batches of a watch arrive before this response.
     await shop.value(own);
     const answers = shop.socket.of('answer').filter(({ requestId }) => requestId === shop.last - 1);
     await expectIsolated(textOf(answers.map((one) => one.answer)), answer.kind === 'error');

@@ -5,12 +5,12 @@ const accessKey = 'server/access';
 /** Schemas can be large, so each has a storage key of its own. */
 const schemaKeys = { from: 'server/schema/', to: 'server/schema0' };
 
-/** By key, as the store has them. */
+/** The encoded records, by their key in the store. */
 export type RuleRecords = ReadonlyMap<string, Uint8Array>;
 
 /**
- * The access rules and schemas that this node knew last, on its own disk. Their partitions may be hosted only on other nodes, which can be
- * unreachable when this one starts.
+ * Caches the latest access rules and schemas on this node's disk. Their partitions may be hosted only on other nodes,
+ * which can be unreachable when this node starts.
  */
 export class KeptRules {
   readonly #storage: Pick<Storage, 'get' | 'scan' | 'submit'>;
@@ -23,7 +23,7 @@ export class KeptRules {
     this.#text = bytes === undefined ? null : new TextDecoder().decode(bytes);
   }
 
-  /** Null if this node has never known the rules. */
+  /** Null if this node has never cached the rules. */
   read(): RuleRecords | null {
     if (this.#text === null) return null;
     const access = Object.entries(JSON.parse(this.#text) as Readonly<Record<string, string>>);

@@ -10,7 +10,7 @@ type Operation = RequestMessage['operation'];
 const all = ['read', 'write', 'watch'];
 const ttlMs = 600_000;
 
-/** Every way to use a lease, from a key of one's own. */
+/** Every operation that uses a lease, on a key that the caller may write. */
 function usesOf(lease: string, key: string): readonly Operation[] {
   const value = utf8Encode('x');
   return [

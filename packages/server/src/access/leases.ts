@@ -21,15 +21,19 @@ interface User {
   readonly rights: Rights;
 }
 
-/** Tells the replica which leases and keys the caller of a `leases` operation may see. `name` is the owner of its leases. */
+/**
+ * Adds to a `leases` operation which leases and keys its caller may see. `name` is the owner name of the caller's
+ * leases.
+ */
 export function withViewer(request: ClientRequest, name: string | null, rights: Rights): ClientRequest {
   if (request.operation.kind !== 'leases' || rights.may('read', '')) return request;
   return withLeaseViewer(request, { name, prefixes: rights.under('read', '') });
 }
 
 /**
- * The queries whose answers {@link decideLeases} needs; null if the request uses no lease, or the caller may write every key. Lease
- * names are unique only within a partition, so there is one query for each key that a lease is used with.
+ * The queries whose responses {@link decideLeases} needs. Null if the request uses no lease, or the caller may write
+ * every key. Lease names are unique only within a partition, so there is one query for each key that a lease is used
+ * with.
  */
 export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Rights): readonly ClientRequest[] | null {
   if (rights.may('write', '')) return null;
@@ -57,7 +61,8 @@ export function decideLeases(request: ClientRequest, answers: readonly Answer[],
       kind: 'refuse',
       why: `lease ${first} belongs to a key that this caller may not write; use a lease with another ID`,
     };
-  // One expired lease whose name was reused must not cost a client the others.
+  // Renew the allowed leases: one expired lease whose name another caller has reused must not make the client lose the
+  // others.
   const leases = operation.leases.filter((lease) => !foreign.has(lease));
   const show = (answer: NodeAnswer): NodeAnswer =>
     answer.kind === 'renewed' ? { ...answer, ended: [...answer.ended, ...foreign] } : answer;

@@ -23,14 +23,14 @@ export class Meters {
   readonly #pastRefusals = new Map<string, number>();
   #sweepSize = sweepSizeMin;
 
-  /** By label. */
+  /** The number of rejected requests, by label. */
   get refusals(): ReadonlyMap<string, number> {
     const counts = new Map(this.#pastRefusals);
     for (const entry of this.#entries.values()) addRefusals(counts, entry);
     return counts;
   }
 
-  /** Null if the limit limits nothing. */
+  /** The owner's meter, or null if `limit` sets no limit. */
   of({ id, label, endMs = Infinity }: MeterOwner, limit: RateLimit, nowMs: number): Meter | null {
     if (limit.requestsPerSecond === undefined && limit.bytesPerSecond === undefined) return null;
     if (this.#entries.size >= this.#sweepSize) this.#sweep(nowMs);

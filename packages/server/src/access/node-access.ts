@@ -26,7 +26,10 @@ type AccessSettings = Pick<
   'cluster' | 'bootstrapToken' | 'secure' | 'auditPrefixes' | 'openRequestsPerSecond' | 'clientLimits'
 >;
 
-/** Rules that are on this node's disk are there long before. */
+/**
+ * How long to wait for the current rules before using the cached ones. If this node hosts the rules, they arrive much
+ * sooner.
+ */
 const keptAfterMs = 2_000;
 
 /** The access rules and schemas that one node enforces, from its settings and from the store. */
@@ -65,7 +68,7 @@ export class NodeAccess implements RequestAccess {
     this.warn(settingWarnings(config));
   }
 
-  /** Settings changed. */
+  /** Applies reloaded settings. */
   configure(config: AccessSettings, log: Logger): void {
     this.table.configure(ofSettings(config));
     this.audit.configure(log, config.auditPrefixes);
@@ -78,8 +81,8 @@ export class NodeAccess implements RequestAccess {
   }
 
   /**
-   * Reads the rules from the store; resolves when they are in force. Later ones follow by themselves. While nobody can be reached who has
-   * them, those hold that this node knew last.
+   * Loads the rules from the store, and resolves when they are in force. Later changes are applied automatically. While
+   * no replica of the rules is reachable, the rules cached on this node apply.
    */
   async load(requests: OpenRequests, storage: Storage): Promise<void> {
     this.#keptKeys ??= new KeptKeys(storage);
@@ -96,7 +99,7 @@ export class NodeAccess implements RequestAccess {
     this.table.apply(changes.filter(({ key }) => !isSchemaKey(key)));
   }
 
-  /** Whether the rules were read. */
+  /** True once the rules are loaded. */
   get isKnown(): boolean {
     return this.#isKnown;
   }
@@ -117,7 +120,7 @@ export class NodeAccess implements RequestAccess {
     return this.table.callerOf(token);
   }
 
-  /** Whether the rules are known, and the token is valid by them. */
+  /** True if the rules are loaded and the token is valid. */
   async admits(token: string | null): Promise<boolean> {
     const caller = this.callerOf(token);
     await caller.authenticate?.();
@@ -143,7 +146,7 @@ export class NodeAccess implements RequestAccess {
     return Array.from(this.table.roles, ([name, record]) => ({ name, ...record })).toSorted(byName);
   }
 
-  /** Without what is stored of their secrets. */
+  /** All tokens, without the hashes of their secrets. */
   tokens(): ({ readonly id: string } & Omit<TokenRecord, 'hash'>)[] {
     return Array.from(this.table.tokens, ([id, { hash: _, ...record }]) => ({ id, ...record })).toSorted(byName);
   }

@@ -6,12 +6,12 @@ import type { Rights } from './rights.ts';
 import type { Caller } from './table.ts';
 
 interface Tracked {
-  /** As the caller sent it. */
+  /** The operation as the caller sent it. */
   readonly operation: ChangesOperation;
   readonly caller: Caller;
   /** The prefixes that the replica was given, as text. */
   readonly within: string;
-  /** The rights that were last found to allow it. */
+  /** The most recent rights that were found to allow the watch. */
   rights: Rights | null;
 }
 

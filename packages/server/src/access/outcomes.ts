@@ -5,8 +5,8 @@ import { visiblePartOf } from './programs.ts';
 import type { Rights } from './rights.ts';
 
 /**
- * Nodes pass lease grants and revocations between partitions under predictable write IDs. A caller that used or fenced one
- * would cancel somebody else's.
+ * True if the request uses a write ID that is reserved for nodes. Nodes pass lease grants and revocations between
+ * partitions under predictable IDs, so a caller that used or fenced one would cancel another caller's operation.
  */
 export function usesReservedId({ operation, id }: ClientRequest): boolean {
   const write = operation.kind === 'resolve' ? parseTicket(operation.ticket) : (id ?? null);
@@ -14,8 +14,9 @@ export function usesReservedId({ operation, id }: ClientRequest): boolean {
 }
 
 /**
- * Filters the answer to `resolve` or `receipt`. Tickets and receipts are transferable, so holding one grants no right to the
- * key. Version 0.2 did not store the key, so of its writes only a caller that may read every key gets values and versions.
+ * Filters the response to `resolve` or `receipt`. Tickets and receipts are transferable, so holding one grants no right
+ * to the key. Version 0.2 did not store the key, so for its writes only a caller that may read every key receives
+ * values and versions.
  */
 export function showOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
   const { subject, ...rest } = given as Partial<KeyedAnswer>;

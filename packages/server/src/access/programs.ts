@@ -8,7 +8,10 @@ export function programRefusal({ steps }: ProgramOperation, rights: Rights): str
   return missing === undefined ? null : intervalRefusal(missing.action, missing.interval);
 }
 
-/** Removes the entries that the caller may not see. A ticket or a reused write ID yields the result of somebody else's program. */
+/**
+ * Removes the entries that the caller may not see. A ticket or a reused write ID can return the result of another
+ * caller's program.
+ */
 export function visiblePartOf(answer: ProgramAnswer, rights: Rights): ProgramAnswer {
   if (rights.may('read', '')) return answer;
   const visible = (entry: KeyState): KeyState[] => {

@@ -107,7 +107,7 @@ describe('tokens of a role with a limit', () => {
       [`shop (${one.id})`, 2],
       [`shop (${two.id})`, 0],
     ]);
-    // Or a busy program would lose its locks.
+    // Renewals pass above the limit, or a busy application would lose its locks.
     expect(ask(first, { kind: 'leaseKeepAlive', lease: 'l', key: 'k' })).toBe('passed');
     expect(ask(first, { kind: 'renewLeases', leases: ['l'], key: 'k' })).toBe('passed');
     nowMs = 2_000;
@@ -117,7 +117,7 @@ describe('tokens of a role with a limit', () => {
   test('feel another limit at once, and none', () => {
     const caller = table.callerOf(one.text);
     expect([ask(caller), ask(caller), ask(caller)]).toEqual(['passed', 'passed', 'RATE_LIMITED']);
-    // Any other change gives nothing back.
+    // An unrelated rule change does not refill the bucket.
     store(roleKey('other'), { rules: [{ prefix: '', allow: ['read'] }] });
     expect(ask(caller)).toBe('RATE_LIMITED');
     setRole({ requestsPerSecond: 3 });

@@ -1,10 +1,10 @@
 import type { ClientRequest, OverLimit } from '@skerry/protocol';
 import { z } from 'zod';
 
-/** What one caller may ask of one node. What is absent is not limited. */
+/** The rate limit of one caller on one node. An absent field means no limit. */
 export interface RateLimit {
   readonly requestsPerSecond?: number | undefined;
-  /** Of keys and values, written and read; not of what watches tell. */
+  /** Counts the keys and values that are written and read, but not watch events. */
   readonly bytesPerSecond?: number | undefined;
 }
 
@@ -14,7 +14,7 @@ export const rateLimitSchema: z.ZodType<RateLimit> = z.strictObject({
   bytesPerSecond: perSecond,
 });
 
-/** What all of them allow together: limits are not added up, the largest one counts. */
+/** Combines the limits of several roles. The largest one applies; they are not added up. */
 export function largestLimit(limits: readonly (RateLimit | undefined)[]): RateLimit {
   const largest = (name: keyof RateLimit): number | undefined => {
     const given = limits.map((limit) => limit?.[name] ?? Number.POSITIVE_INFINITY);
@@ -25,8 +25,8 @@ export function largestLimit(limits: readonly (RateLimit | undefined)[]): RateLi
 }
 
 /**
- * A token bucket: it holds what one second allows, and fills evenly. What is larger than that needs a full one and leaves a debt, so
- * that it passes, and is paid for after.
+ * A token bucket that holds one second's allowance and refills continuously. A larger amount needs a full bucket and
+ * leaves a debt, so it can still pass and is paid off afterwards.
  */
 class Bucket {
   readonly perSecond: number;
@@ -39,7 +39,7 @@ class Bucket {
     this.#atMs = nowMs;
   }
 
-  /** How long until `amount` may be taken; 0: now. */
+  /** The time until `amount` can be taken, or 0 if it can be taken now. */
   waitMs(amount: number, nowMs: number): number {
     const filled = (Math.max(0, nowMs - this.#atMs) * this.perSecond) / 1_000;
     this.#level = Math.min(this.perSecond, this.#level + filled);
@@ -53,16 +53,19 @@ class Bucket {
   }
 }
 
-/** One caller against its limit, whatever connections it comes by. */
+/** Enforces the rate limit of one caller, across all its connections. */
 export class Meter {
   #requests: Bucket | null = null;
   #bytes: Bucket | null = null;
-  /** Requests that were refused. */
+  /** The number of rejected requests. */
   refused = 0;
-  /** Delayed requests wait for their turn. No other request takes from the buckets meanwhile, or they could wait forever. */
+  /**
+   * True while delayed requests are waiting. No other request takes from the buckets meanwhile, or the delayed ones
+   * could starve.
+   */
   hasDelayed = false;
 
-  /** What was taken under the same limit stays taken. */
+  /** Sets the limit. A bucket whose rate is unchanged keeps its level. */
   setLimit({ requestsPerSecond, bytesPerSecond }: RateLimit, nowMs: number): void {
     this.#requests = bucketOf(this.#requests, requestsPerSecond, nowMs);
     this.#bytes = bucketOf(this.#bytes, bytesPerSecond, nowMs);
@@ -97,7 +100,7 @@ export class Meter {
     return `the rate limit is ${limit} on each node; retry in ${waitMs} ms`;
   }
 
-  /** What was read, which is known only then. */
+  /** Charges the bytes of a response, whose size is known only after the request was served. */
   spend(bytes: number): void {
     this.#bytes?.take(bytes);
   }
@@ -108,7 +111,7 @@ export class Meter {
   }
 }
 
-/** What happens to a request above the limit. A limit must never cost its caller a lock, a lease or a watch. */
+/** How to treat a request above the limit. A limit must never cost its caller a lock, a lease or a watch. */
 export function overLimitOf(operation: ClientRequest['operation']): OverLimit {
   switch (operation.kind) {
     // A late renewal is as bad as a refused one. The holder of a global lock reads the voters with each renewal.
@@ -133,7 +136,7 @@ function bucketOf(before: Bucket | null, size: number | undefined, nowMs: number
   return before?.perSecond === size ? before : new Bucket(size, nowMs);
 }
 
-/** About how many bytes of keys and values stand in a request. */
+/** The approximate number of bytes of keys and values in a request. */
 export function bytesIn(part: unknown): number {
   if (typeof part === 'string' || part instanceof Uint8Array) return part.length;
   if (typeof part !== 'object' || part === null) return 0;

@@ -14,7 +14,7 @@ import { accessActions, ownPrefix, type AccessRule } from './rights.ts';
 export const accessPrefix: string = `${ownPrefix}access/`;
 /** Schemas are stored among the access rules, so that one watch keeps all rules of the admit stage current. */
 export const schemaPrefix: string = `${accessPrefix}schema/`;
-/** It is there: the rules are in force everywhere, also while there is no token. */
+/** If this key exists, access control is enforced on all nodes, even while there are no tokens. */
 export const onKey: string = `${accessPrefix}on`;
 
 /** A change of a record under `accessPrefix`. A null value deletes it. */
@@ -25,17 +25,17 @@ export interface RuleChange {
 
 export interface RoleRecord {
   readonly rules: readonly AccessRule[];
-  /** Of each of its tokens, at each node. */
+  /** The rate limit for each token with this role, on each node. */
   readonly limit?: RateLimit | undefined;
 }
 
 export interface TokenRecord {
-  /** For whom it is; shown in the audit log. */
+  /** The name of the token's user, which the audit log shows. */
   readonly name: string;
   /** SHA-256 of the secret in hexadecimal. The secret is random, so nothing slower is needed. */
   readonly hash: string;
   readonly roles: readonly string[];
-  /** Milliseconds since 1970; null: never. */
+  /** The expiry time in milliseconds since 1970, or null if the token never expires. */
   readonly endMs: number | null;
   readonly madeMs: number;
 }
@@ -59,7 +59,7 @@ export const tokenOrderSchema: z.ZodType<Pick<TokenRecord, 'name' | 'roles' | 'e
   roles: z.array(name).min(1, 'a token needs at least one role').max(64),
   endMs: z.int().min(0).nullable(),
 });
-/** A token as a backup has it. */
+/** A token record as stored in a backup. */
 export const savedTokenSchema: z.ZodType<TokenRecord> = z.strictObject({
   name,
   hash: z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 hash in hexadecimal'),
@@ -124,14 +124,14 @@ export function parseJson(value: Uint8Array): unknown {
 
 const tokenPattern = /^skerry_([0-9a-f]{12})_([A-Za-z0-9_-]{43})$/;
 
-/** A new token: its text, which is shown once, and what is stored of it. */
+/** Creates a token. `text` is shown to the user once, and only `id` and `hash` are stored. */
 export function newToken(): { readonly id: string; readonly text: string; readonly hash: string } {
   const id = randomBytes(6).toString('hex');
   const secret = randomBytes(32).toString('base64url');
   return { id, text: `skerry_${id}_${secret}`, hash: hashOf(secret) };
 }
 
-/** null: it does not look like one. */
+/** Returns null if `text` does not have the format of a token. */
 export function parseToken(text: string): { readonly id: string; readonly hash: string } | null {
   const [, id, secret] = tokenPattern.exec(text) ?? [];
   return id === undefined || secret === undefined ? null : { id, hash: hashOf(secret) };
@@ -141,7 +141,7 @@ export function hashOf(secret: string): string {
   return createHash('sha256').update(secret).digest('hex');
 }
 
-/** Takes as long whatever differs. */
+/** Compares in constant time. */
 export function isSameHash(a: string, b: string): boolean {
   return a.length === b.length && timingSafeEqual(Buffer.from(a), Buffer.from(b));
 }

@@ -9,8 +9,8 @@ import {
 } from '@skerry/protocol';
 
 /**
- * What a rule can allow. `operate` is administration: members, regions, leadership, access rules. It has no prefix but ''.
- * `report` is `write` on the reports about a prefix, and on nothing else.
+ * The actions that a rule can allow. `operate` is administration (members, regions, leadership, access rules), and its
+ * prefix must be ''. `report` allows writing the delivery reports about a prefix, and nothing else.
  */
 export const accessActions = ['read', 'write', 'watch', 'report', 'operate'] as const;
 export type AccessAction = (typeof accessActions)[number];
@@ -19,19 +19,19 @@ export type AccessAction = (typeof accessActions)[number];
 export type KeyAction = Exclude<AccessAction, 'report'>;
 
 export interface AccessRule {
-  /** Of the keys that it is about; '' are all. */
+  /** The key prefix that the rule applies to. '' matches all keys. */
   readonly prefix: string;
   readonly allow: readonly AccessAction[];
 }
 
-/** The system keys. Clients can use only the delivery records among them. */
+/** The prefix of the system keys. Clients can use only the delivery records among them. */
 export const ownPrefix = '\u0000skerry/';
 
 export function isOwnKey(key: string): boolean {
   return key.startsWith(ownPrefix);
 }
 
-/** What all rules of a caller allow together. A rule allows and never forbids. */
+/** The union of a caller's rules. Rules only allow; there are no deny rules. */
 export class Rights {
   readonly #prefixes: Readonly<Record<KeyAction, readonly string[]>>;
   readonly rules: readonly AccessRule[];
@@ -64,7 +64,7 @@ export class Rights {
     return (this.#withRecords = new Rights([...rules, ...rules.flatMap(ofRecords)], { includesRecords: true }));
   }
 
-  /** True of the keys that no rule can allow. */
+  /** True if `key` is a system key that no rule can allow. */
   hides(key: string): boolean {
     return isOwnKey(key) && !(this.#includesRecords && key.startsWith(deliveryPrefix));
   }
@@ -73,11 +73,11 @@ export class Rights {
     return !this.hides(key) && isCovered(key, this.#prefixes[action]);
   }
 
-  /** True if the rules allow the action on every key of the interval. No interval includes the system's own keys. */
+  /** True if the rules allow the action on every key of the interval. Intervals never include system keys. */
   covers(action: KeyAction, interval: KeyInterval): boolean {
     const { key, end } = interval;
     if (end === undefined) return this.may(action, key);
-    // The prefixes are sorted, so those that adjoin each other follow each other.
+    // The prefixes are sorted, so adjacent ranges are consecutive in the list.
     let from = key;
     for (const prefix of this.#prefixes[action]) {
       if (!from.startsWith(prefix)) continue;
@@ -89,8 +89,8 @@ export class Rights {
   }
 
   /**
-   * The prefixes that hold what is allowed of the keys under `prefix`, in the order of keys; none of them lies in another one.
-   * `prefix` alone: all of it.
+   * The allowed part of the keys under `prefix`, as sorted prefixes of which none contains another. Returns `[prefix]`
+   * if all of it is allowed.
    */
   under(action: KeyAction, prefix: string): readonly string[] {
     const allowed = this.#prefixes[action];
@@ -98,7 +98,7 @@ export class Rights {
   }
 }
 
-/** Of a cluster without access rules, and of whoever may do all. */
+/** The rights of every caller while access control is off, and of the bootstrap token. */
 export const allRights: Rights = new Rights([{ prefix: '', allow: accessActions }]);
 
 export const noRights: Rights = new Rights([]);
@@ -118,7 +118,7 @@ function isCovered(key: string, prefixes: readonly string[]): boolean {
 /** Sorts the prefixes, and removes those that another one contains. */
 export function withoutNested(prefixes: readonly string[]): readonly string[] {
   const kept: string[] = [];
-  // Whatever lies in a prefix comes after it.
+  // Sorting puts every prefix before the prefixes that it contains.
   for (const prefix of prefixes.toSorted(compareText)) {
     const before = kept.at(-1);
     if (before === undefined || !prefix.startsWith(before)) kept.push(prefix);

@@ -18,7 +18,7 @@ import { allRights, noRights, Rights } from './rights.ts';
 
 /** The sender of a connection or request. Its rights are looked up on each use, because they can change. */
 export interface Caller {
-  /** For logs and messages. */
+  /** The caller's name in logs and messages. */
   readonly name: string;
   /** The name that the history records; null without a token. */
   readonly author?: string | null;
@@ -32,11 +32,11 @@ export interface Caller {
   problem(): string | null;
   /** Null if the caller has no rate limit. */
   meter(): Meter | null;
-  /** What happens to its requests above the rate limit. By default, the kind of the operation decides. */
+  /** How its requests above the rate limit are treated. By default, this depends on the kind of the operation. */
   readonly overLimit?: OverLimit | undefined;
 }
 
-/** Whoever asks where there are no rules: everything but the keys of the system itself. */
+/** The caller while access control is off. It may use every key except the system keys. */
 export const anyone: Caller = { name: 'anyone', rights: () => allRights, problem: () => null, meter: () => null };
 
 /** Groups the requests of one caller. A renewed JWT has the same key. */
@@ -50,11 +50,11 @@ export function leaseOwner(caller: Caller): string | null {
 }
 
 export interface AccessOptions {
-  /** A token that may do everything, given to the node by its operator; null: none. */
+  /** The administrator token from the node's settings, or null if there is none. */
   readonly bootstrapToken: string | null;
-  /** The rules are in force, whatever is stored. */
+  /** Enforce access control regardless of the stored records (the `secure` setting). */
   readonly always: boolean;
-  /** Of all callers together where there are no rules; default: none. */
+  /** The combined rate limit of all callers while access control is off. Default: none. */
   readonly openLimit?: RateLimit;
   readonly issuers: Issuers;
   readonly nowMs: () => number;
@@ -65,12 +65,12 @@ export interface Grant {
   readonly meter: Meter | null;
 }
 
-/** What a static token is worth under the records of one moment. */
+/** The name, rights and validity of a static token under one version of the rules. */
 interface Standing extends Grant {
   readonly name: string;
   readonly author?: string;
   readonly problem: string | null;
-  /** From when on it is nothing any more; null: never. */
+  /** The expiry time, or null if the token never expires. */
   readonly endMs: number | null;
 }
 
@@ -78,15 +78,18 @@ const needed =
   'an access token is required: set accessToken, --access-token or SKERRY_ACCESS_TOKEN, or run skerry login';
 const unknown = 'unknown access token: it was revoked, or belongs to another cluster';
 
-/** Tokens and roles as they are stored at present, and what follows from them. */
+/** The current tokens and roles, from which the rights of each caller are derived. */
 export class AccessTable {
   readonly #options: AccessOptions;
   #bootstrapHash: string | null;
   readonly #roles = new Map<string, RoleRecord>();
   readonly #tokens = new Map<string, TokenRecord>();
-  /** By token ID or identity; '' stands for everybody while access control is off. */
+  /** Keyed by token ID or identity. The key '' is for all callers while access control is off. */
   readonly #meters = new Meters();
-  /** By the list of roles, until the next change. Building them sorts every rule, and each HTTP request is a new caller. */
+  /**
+   * Caches rights by the list of roles, until the next change. Building them sorts every rule, and each HTTP request is
+   * a new caller.
+   */
   readonly #rights = new Map<string, Rights>();
   #openLimit: RateLimit;
   #isStoredOn = false;
@@ -98,19 +101,19 @@ export class AccessTable {
     this.#bootstrapHash = options.bootstrapToken === null ? null : hashOf(options.bootstrapToken);
   }
 
-  /** Settings changed: the token from before is worth nothing any more. */
+  /** Applies reloaded settings. A replaced bootstrap token stops working immediately. */
   configure({ bootstrapToken, openLimit = {} }: Pick<AccessOptions, 'bootstrapToken' | 'openLimit'>): void {
     this.#bootstrapHash = bootstrapToken === null ? null : hashOf(bootstrapToken);
     this.#openLimit = openLimit;
     this.#version++;
   }
 
-  /** Requests that were refused for being too many, by the name of their caller. */
+  /** The number of requests that rate limits rejected, by the name of their caller. */
   get refusals(): ReadonlyMap<string, number> {
     return this.#meters.refusals;
   }
 
-  /** Each change of the rules raises it. */
+  /** Increases with each change of the rules. */
   get version(): number {
     return this.#version;
   }
@@ -119,7 +122,7 @@ export class AccessTable {
     return this.#options.issuers;
   }
 
-  /** Only who has a token is let in. */
+  /** True if access control is on, so that callers need a token. */
   get isOn(): boolean {
     return this.#options.always || this.#bootstrapHash !== null || this.#isStoredOn;
   }
@@ -132,7 +135,7 @@ export class AccessTable {
     return this.#tokens;
   }
 
-  /** Takes changes of the stored records. */
+  /** Applies changes of the stored records. */
   apply(events: readonly RuleChange[]): void {
     for (const { key, value } of events) {
       if (key === onKey) this.#isStoredOn = value !== null;
@@ -178,7 +181,7 @@ export class AccessTable {
     };
   }
 
-  /** What the roles of a login allow. */
+  /** The rights and the rate limit of a login's roles. */
   grantOf({ identity, issuer, roles, endMs }: Login): Grant {
     return this.#grantOf(roles, { id: identity, label: `${issuer}:*`, endMs });
   }

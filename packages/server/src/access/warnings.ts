@@ -4,7 +4,7 @@ import type { Issuers } from './jwt/issuers.ts';
 import type { BindingRecord } from './jwt/records.ts';
 import type { RoleRecord, TokenRecord } from './records.ts';
 
-/* Input that is valid, and so must keep working, but that is almost certainly a mistake. */
+/* Warnings about input that is valid, and so must keep working, but is almost certainly a mistake. */
 
 /** `${VAR}`, `$VAR`, `$(command)`, `{{ template }}`, `%VAR%` and `<placeholder>`. */
 const placeholder = /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|^\$[A-Za-z_]\w*$|^%\w+%$|^<.*>$/;

@@ -20,6 +20,7 @@ interface Tracked extends OpenWatch {
   /** See {@link tagOf}. */
   tag: string;
   isOutdated: boolean;
+  /** True while the pages of a full state are being sent. */
   isInState: boolean;
 }
 
@@ -37,7 +38,10 @@ export class WatchRights {
     this.#restart = restart;
   }
 
-  /** Returns the operation for the replica: without the tag, and from the state if the cursor was issued under other rights. */
+  /**
+   * Tracks the watch, and returns the operation for the replica. Its cursor has no tag, and is reset to resend the
+   * state if it was issued under other rights.
+   */
   add(watch: OpenWatch): WatchOperation {
     const { handle, operation, caller } = watch;
     const rights = caller.rights() ?? noRights;
@@ -66,7 +70,7 @@ export class WatchRights {
     return this.#byHandle.get(handle)?.replicaHandle ?? handle;
   }
 
-  /** The owner's handle for a response of the replica; null: the watch was restarted since. */
+  /** The owner's handle for a response of the replica, or null if the watch has been restarted since. */
   handleOf(replicaHandle: RequestHandle): RequestHandle | null {
     if (this.#byReplicaHandle.size === 0) return replicaHandle;
     if (this.replicaHandleOf(replicaHandle) !== replicaHandle) return null;
@@ -101,7 +105,10 @@ export class WatchRights {
     this.#restartIfDue(watch);
   }
 
-  /** A state that has begun is finished first: a client would take the pages of a new one for its rest. */
+  /**
+   * A state that is being sent is finished first, because a client would mistake the pages of a new state for its
+   * remainder.
+   */
   #restartIfDue(watch: Tracked): void {
     if (watch.isOutdated && !watch.isInState) this.#restart(watch);
   }

@@ -12,31 +12,35 @@ import { isOwnKey } from '../access/rights.ts';
 import { conflictBody, entryBody } from '../http/bodies.ts';
 import { readSchema } from '../schemas/schema-table.ts';
 
-/** Of the lines, not of what is in them: a whole backup, and a part of one, which others follow. */
+/**
+ * The `format` numbers of a complete backup, and of one part of a backup that has several. They describe the line
+ * structure, not the values.
+ */
 const formats = { whole: 1, part: 2 } as const;
 
-/** What the first line says of a backup. */
+/** The fields of a backup's header line. */
 export interface BackupOrigin {
   readonly cluster: string;
   readonly region: string;
   readonly node: string;
   readonly prefix: string;
   readonly timeMs: number;
-  /** It includes roles and token hashes. */
+  /** Set if the backup includes roles and token hashes. */
   readonly access?: true;
-  /** Of a part: it has these partitions `of` so many. */
+  /** For a partial backup: the partitions that it contains. `of` is the region's partition count. */
   readonly partitions?: readonly number[];
   readonly of?: number;
 }
 
-/** So much text at a time; the event loop goes on in between. */
+/** The approximate length of one piece of text. The event loop runs between pieces. */
 const pieceLength = 128 * 1_024;
-/** After so much text a line tells the sum, so that damage is found where it is. */
+/** A checksum line follows after this much text, so that corruption can be located. */
 const sumEvery = 1_024 * 1_024;
 
 /**
- * A backup as lines of JSON, in pieces. Each key stands there as HTTP answers show it, with its version, flags and lease; behind the keys of a
- * partition follows its ledger. `{"skerry":"sum"}` has the SHA-256 of all bytes before that line; the last line has that, too.
+ * Generates a backup as JSON Lines, in pieces. Each key has the same form as in HTTP responses, with its version, flags
+ * and lease. A partition's conflict ledger follows its keys. Each `{"skerry":"sum"}` line, and the last line, has the
+ * SHA-256 of all bytes before it.
  */
 export function* backupPieces(
   view: StorageReader,
@@ -97,7 +101,7 @@ function* systemLines(
   { prefix, access }: BackupOrigin,
 ): Generator<object, void, undefined> {
   for (const rule of storedLockRules(view, partition, prefix)) yield { skerry: 'lockRegion', ...rule };
-  // Only on request, because restoring them revives tokens that were revoked since.
+  // Include access records only on request, because restoring them revives tokens that were revoked since.
   for (const entry of access === true ? storedEntries(view, partition, accessPrefix) : []) {
     const found = readRecord(entry.key, entry.value);
     if (found !== null && found.record !== null) yield { skerry: found.kind, id: found.name, record: found.record };

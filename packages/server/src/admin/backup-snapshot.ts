@@ -9,30 +9,32 @@ import type { BackupOrigin } from './backup-lines.ts';
 
 export interface BackupParts {
   readonly requests: OpenRequests;
-  /** The last log entry that each partition has applied; null: other nodes have it. */
+  /** The applied log index of each partition, or null for a partition that this node does not host. */
   readonly applied: () => readonly (number | null)[];
-  /** Sends all that is applied to the disk. */
+  /** Submits all applied state to the disk. */
   readonly save: () => void;
-  /** null: this node serves nobody yet. */
+  /** Null until the node has started. */
   readonly replica: () => Pick<ReplicaLike, 'stored' | 'record'> | null;
   readonly origin: Pick<BackupOrigin, 'cluster' | 'region' | 'node'>;
 }
 
 const quorumTimeoutMs = 10_000;
-/** What is applied is durable within some tens of milliseconds, or the disk does not work. */
+/**
+ * Applied state normally becomes durable within tens of milliseconds, so this timeout means that the disk has failed.
+ */
 const durableTimeoutMs = 10_000;
-/** A backup without a quorum waits no longer for the disk. */
+/** The maximum time that a backup without a quorum waits for the disk. */
 const localSaveMsMax = 2_000;
 
 /**
- * One node's part of a backup. Replicas apply their logs independently, so a storage view alone may hold half of a transaction. The
- * node therefore records what it applies around the view, and `consistentCut` chooses how much of that to add. No write waits for it.
- *
- * The steps are {@link record}, {@link open}, {@link close} and {@link at}. If a backup has several parts, every part must finish one
- * step before any part begins the next.
+ * One node's part of a backup. Replicas apply their logs independently, so a storage view may contain only half of a
+ * transaction. The node therefore records what it applies before and after it opens the view, and `consistentCut`
+ * chooses how much of that to add. Writes are never blocked.
+ * The steps are {@link record}, {@link open}, {@link close} and {@link at}. If a backup has several parts, every part
+ * must finish one step before any part begins the next.
  */
 export class BackupSnapshot {
-  /** Of all partitions in the region. */
+  /** The number of partitions in the region. */
   readonly count: number;
   readonly #parts: BackupParts;
   readonly #wanted: readonly number[];
@@ -40,7 +42,7 @@ export class BackupSnapshot {
   #opened: { readonly view: StorageView; readonly partitions: readonly StoredPartition[] } | null = null;
   #isReleased = false;
 
-  /** `wanted` undefined: all partitions. */
+  /** `wanted` lists the partitions to back up. Undefined means all. */
   constructor(parts: BackupParts, wanted: readonly number[] | undefined) {
     this.#parts = parts;
     this.count = parts.applied().length;
@@ -73,7 +75,7 @@ export class BackupSnapshot {
     this.#openView();
   }
 
-  /** Ends the recording once it has the end of every transaction that is decided by now. */
+  /** Stops the recording once it includes the end of every transaction that has been decided so far. */
   async close(): Promise<PartitionHistory[]> {
     await this.#catchUp();
     // Throws if a partition has moved away meanwhile.
@@ -109,7 +111,7 @@ export class BackupSnapshot {
     return this.#opened;
   }
 
-  /** Throws unless it hosts all wanted partitions. */
+  /** Throws unless this node hosts all wanted partitions. */
   #replica(): NonNullable<ReturnType<BackupParts['replica']>> {
     const replica = this.#parts.replica();
     if (replica === null) throw new HttpError('NO_LEADER', 'the node is not ready yet');
@@ -147,7 +149,8 @@ export class BackupSnapshot {
     const all = storedPartitions(view);
     const partitions = all.filter(({ partition }) => this.#wanted.includes(partition));
     this.#opened = { view, partitions };
-    // A whole beside the half of another node would have keys twice, and a half beside no other one lack some.
+    // During a split, an unsplit partition here and a half from another node would duplicate keys, and a half without
+    // its sibling would lack some.
     const isSplit = all.some(({ modulus }) => modulus > 0);
     if (isSplit && (all.length !== this.count || partitions.some(({ modulus }) => modulus !== this.count)))
       throw new HttpError('BAD_REQUEST', 'a partition split is in progress; retry the backup when it has finished');

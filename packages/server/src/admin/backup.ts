@@ -12,7 +12,10 @@ import { HttpError } from '../http/problem.ts';
 import { backupPieces } from './backup-lines.ts';
 import { BackupSnapshot, type BackupParts } from './backup-snapshot.ts';
 
-/** A caller that is silent for so long has gone, and an open view keeps the storage from reusing space. */
+/**
+ * A backup is released after its caller has been silent for this long, because an open view keeps the storage from
+ * reusing space.
+ */
 const idleMs = 60_000;
 
 const index = z.int().min(0);
@@ -32,20 +35,21 @@ interface Contents {
   readonly prefix: string;
   /** Include roles and token hashes. */
   readonly access: boolean;
-  /** undefined: a whole backup. */
+  /** The partitions of a partial backup, or undefined for a complete one. */
   readonly partitions: readonly number[] | undefined;
   readonly cut: readonly CutPoint[];
 }
 
 /**
- * `GET /admin/backup` returns all keys with a prefix, with every transaction whole, and with everything acknowledged before the request.
- * With `consistent=false` it returns what this node has, even without a quorum. `partitions=1,4` selects a part.
- *
- * `POST /admin/backup/cut` takes the steps of {@link BackupSnapshot} one by one, so that parts from several nodes share one cut.
+ * `GET /admin/backup` returns all keys with a prefix. It includes every write that was acknowledged before the request,
+ * and no partial transaction. With `consistent=false` it returns what this node has, even without a quorum.
+ * `partitions=1,4` selects a part.
+ * `POST /admin/backup/cut` runs the steps of {@link BackupSnapshot} one by one, so that parts from several nodes share
+ * one cut.
  */
 export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void {
   app.get('/admin/backup', async (request, reply) => {
-    // It is everything, whoever may read what.
+    // A backup contains all keys, regardless of the caller's read rights.
     requireOperate(request.raw);
     const asked = readParameters(request.url, ['prefix', 'consistent', 'partitions', 'access']);
     const { prefix = '', consistent = true, access = false, partitions } = asked;
@@ -71,7 +75,7 @@ export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void 
   });
   app.post('/admin/backup/cut', async (request, reply) => {
     const order = readJson(request.headers['content-type'], request.body, stepSchema);
-    // Only reading reveals data.
+    // Only the `read` step reveals data, so the other steps are not audited.
     if (order.step !== 'read') markAudited(request.raw);
     if (order.step === 'record') {
       const id = randomUUID();

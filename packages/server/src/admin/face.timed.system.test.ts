@@ -186,7 +186,7 @@ describe('the end of a node', () => {
       server.replica.of('request').some(({ request }) => request.operation.kind === 'transferLeadership'),
     );
     expect((await call(server, '/readyz?mode=local')).body).toMatchObject({ code: 'STOPPING' });
-    // Until another one leads, this node serves as ever.
+    // Until another node is the leader, this node serves normally.
     server.replica.onRequest = ({ operation }) => (operation.kind === 'conflicts' ? { kind: 'done' } : null);
     idle.request(1, { kind: 'conflicts', prefix: '', limit: 1 });
     await until('an answer', () => idle.answers().length === 1);
@@ -226,7 +226,7 @@ describe('the end of a node', () => {
     fails = true;
     server.replica.onRequest = (_request, handle) => {
       server.replica.write([{ key: 'k', value: null }]);
-      // In a later turn, as a replica that trusted the disk would.
+      // Respond in a later turn, like a replica that assumed the write had succeeded.
       setImmediate(() => setImmediate(() => server.replica.answer(handle, { kind: 'done' })));
       return null;
     };

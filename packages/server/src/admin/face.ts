@@ -48,21 +48,21 @@ export interface AdminApiOptions {
   readonly access: NodeAccess;
   readonly metrics: Metrics;
   readonly status: () => NodeStatus;
-  /** Facts beside the replica's status, for `/status`. */
+  /** The fields of `/status` other than the replica's status. */
   readonly describe: () => object;
   readonly members: () => readonly object[];
   readonly regions: () => readonly RegionStatus[];
   readonly storagePendingMs: () => number;
   readonly countError: (code: ErrorCode) => void;
-  /** True from the first moment of a planned stop. */
+  /** True from the start of a graceful shutdown. */
   readonly stopping: () => boolean;
-  /** Why the node serves nobody; null: it does. */
+  /** The reason why the node does not serve clients, or null if it does. */
   readonly absence: () => Absence | null;
   /** Why a rolling restart must wait for this node; null if it need not. */
   readonly whyNotRolled: () => string | null;
 }
 
-/** How long a change of members or a transfer may take when the caller does not say. */
+/** The default timeout of administrative operations, such as a membership change or a leadership transfer. */
 const orderTimeoutMs = 10_000;
 
 const name = z
@@ -114,7 +114,7 @@ const cutSchema = z.strictObject({
   regions: z.array(regionName).max(64).optional(),
 });
 
-/** Health, metrics, administration and the console, on a port of their own. */
+/** Creates the admin port's HTTP server: health checks, metrics, administration and the console. */
 export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
   const { config, started, log, origins, countError, access, tls = null } = options;
   const app = makeApp(log, (error) => countError(error.problem.code), {
@@ -123,7 +123,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
     callerOf: (token) => access.callerOf(token),
   });
   auditRoutes(app, access.audit, '/');
-  // Whatever is added here changes something.
+  // Every method other than GET and HEAD requires `operate`, so that new routes are protected by default.
   app.addHook('preHandler', async ({ method, raw }) => {
     if (method !== 'GET' && method !== 'HEAD') requireOperate(raw);
   });
@@ -178,7 +178,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
 
 function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   const { config, started, status, stopping } = options;
-  // Alive is whoever answers: a supervisor must not restart a node because others are away.
+  // Any node that responds is alive: a supervisor must not restart a node because other nodes are down.
   const open = { config: { isPublic: true } };
   app.get('/livez', open, async () => ({ status: 'ok' }));
   app.get('/readyz', open, async (request) => {
@@ -195,7 +195,7 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const why = notSynchronized(options.regions());
     if (mode === 'synced' && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
     if (needsQuorum) requireAnnounced(config.node, options.regions());
-    // Another region that lags or is away makes this one no less ready.
+    // A lagging or unreachable region does not affect this node's readiness.
     const regions = regionHealth(options.regions());
     return {
       status: 'ok',
@@ -258,7 +258,7 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   const { requests, regions, status, absence, started } = options;
   app.get('/admin/regions', async () => ({ regions: regions().map(withLagKnown) }));
   app.get<{ Params: { region: string } }>('/admin/regions/:region/leased-keys', async ({ raw, params }) => {
-    // The response names keys, whatever the caller's rules allow it to read.
+    // The response contains key names, regardless of the caller's read rights.
     requireOperate(raw);
     const known = regions().find(({ region }) => region === params.region);
     if (known === undefined) throw new HttpError('REGION_UNKNOWN', `region ${params.region} is unknown`);

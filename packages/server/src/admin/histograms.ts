@@ -5,7 +5,10 @@ import { helpOf } from './metric-help.ts';
 /** Latencies by operation, or a single one, which is absent until the node has started. */
 export type LatencySource = () => Latencies | Latency | undefined;
 
-/** Counted elsewhere, and cheaper than by prom-client, which looks up the labels of each thing that it is told. */
+/**
+ * Exposes Skerry's own latency histograms as a prom-client metric. They are cheaper than prom-client's, which looks up
+ * the labels for every observation.
+ */
 export function histogramOf(name: string, source: LatencySource, prefix: string): Metric {
   const full = prefix + name;
   const help = helpOf(name);

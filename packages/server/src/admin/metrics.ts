@@ -5,7 +5,7 @@ import type { StorageStats } from '@skerry/storage-lmdb';
 import { histogramOf, type LatencySource } from './histograms.ts';
 import { helpOf } from './metric-help.ts';
 
-/** Where the numbers come from; read when Prometheus asks, so that counting costs nothing else. */
+/** The sources of the metrics. They are read on each scrape, so collection costs nothing in between. */
 export interface MetricSources {
   readonly labels: { readonly region: string; readonly node: string };
   /** Flat counters (names end in `_total`) and gauges. */
@@ -25,7 +25,7 @@ export interface MetricSources {
 const prefix = 'skerry_';
 const lagSampleMs = 500;
 
-/** Text for Prometheus: all names start with `skerry_`, units are base units. */
+/** Renders the metrics in the Prometheus text format. All names start with `skerry_`, and values are in base units. */
 export class Metrics {
   readonly #registry: Registry = new Registry();
   readonly sources: MetricSources;
@@ -35,7 +35,8 @@ export class Metrics {
     this.#registry.setDefaultLabels(sources.labels);
     for (const [name, source] of Object.entries(sources.latencies))
       this.#registry.registerMetric(histogramOf(name, source, prefix));
-    // The monitor of the event loop's lag wakes the process so often, and counts the time between in: 10 ms unless said.
+    // The event-loop lag monitor wakes the process at this interval (default: 10 ms), and includes the interval in its
+    // measurements.
     collectDefaultMetrics({ register: this.#registry, prefix, eventLoopMonitoringPrecision: lagSampleMs });
   }
 
@@ -113,7 +114,7 @@ export class Metrics {
       ((existing as Gauge | undefined) ?? new Gauge(full)).set(labels, value);
       return;
     }
-    // What is counted elsewhere since the start is set here, which Prometheus' counters do by starting over.
+    // The source counts since startup, but a prom-client counter cannot be set. Reset it and add the total instead.
     const counter = (existing as Counter | undefined) ?? new Counter(full);
     counter.remove(labels);
     counter.inc(labels, value);

@@ -1,24 +1,25 @@
 import type { NodeStatus, RegionStatus } from '@skerry/replica';
 
-/** What an operator wants to hear of when it becomes another. */
+/** The state of a node whose changes are logged for the operator. */
 export interface Facts {
   readonly status: NodeStatus;
   readonly regions: readonly RegionStatus[];
-  /** For how long the oldest write has been on its way to the disk. */
+  /** The age of the oldest write that is not durable yet. */
   readonly diskWaitsMs: number;
   /** Conflicts that a full ledger dropped since startup. */
   readonly conflictsDropped: number;
 }
 
+/** A log message about a change. */
 export interface News {
   readonly level: 'info' | 'warn';
   readonly text: string;
 }
 
-/** A disk that takes so long is slow; it is well again when nothing takes half as long. */
+/** The disk is reported as slow while a write has been pending for this long. */
 export const slowDiskMs = 1_000;
 
-/** What has changed since `before`, in the order in which it should be read. */
+/** The messages for the changes since `before`, in the order in which to log them. */
 export function newsOf(before: Facts, now: Facts): News[] {
   return [
     ...diskNews(before.diskWaitsMs, now.diskWaitsMs),
@@ -92,7 +93,7 @@ function regionNews(before: readonly RegionStatus[], now: readonly RegionStatus[
       case 'up':
         return [{ level: 'info', text: `region ${region} is connected` }];
       case 'down':
-        // At the start nobody has been heard of yet.
+        // Every region is down at startup, so report only a region that was up.
         return known === 'up'
           ? [{ level: 'warn', text: `region ${region} is unreachable; both regions continue independently` }]
           : [];

@@ -2,27 +2,27 @@ import type { RegionId } from '@skerry/base';
 import { isLagKnown } from '@skerry/protocol';
 import type { RegionStatus } from '@skerry/replica';
 
-/** How far this region is behind another one, over all partitions. */
+/** The replication status of another region, summed over all partitions. */
 export interface RegionHealth {
   readonly region: RegionId;
   readonly state: RegionStatus['state'];
-  /** Entries of its log that this region has not applied, as far as is known. */
+  /** The known entries of the other region's log that this region has not applied. */
   readonly lagEntries: number;
   readonly lagSeconds: number;
-  /** False: the two figures above are 0 only because the region is not up. */
+  /** False if `lagEntries` and `lagSeconds` are 0 only because the region is not up. */
   readonly lagKnown: boolean;
-  /** Entries of this region's log that it has not applied, as far as it has told. */
+  /** The entries of this region's log that the other region has not acknowledged. */
   readonly unacknowledgedEntries: number;
-  /** The writes that it has not confirmed, over all partitions, and the age of the oldest; null: unknown. */
+  /** The number of writes that the other region has not confirmed, and the age of the oldest. Null if unknown. */
   readonly unconfirmedWrites: number | null;
   readonly unconfirmedAgeSeconds: number | null;
-  /** Its clock against this region's; null: not measured. */
+  /** How far the other region's clock is ahead of this region's, or null if it has not been measured. */
   readonly clockOffsetSeconds: number | null;
 }
 
 const unknown = { writes: null, oldestMs: null };
 
-/** Why this region's reads are marked `behind`, and what to do about it; null: the region is synchronized. */
+/** Why this region's reads are marked `behind`, and what to do about it. Null if the region is synchronized. */
 export function notSynchronized(regions: readonly RegionStatus[]): string | null {
   const own = regions.find(({ state }) => state === 'self');
   if (own?.synchronized !== false) return null;
@@ -33,7 +33,7 @@ export function notSynchronized(regions: readonly RegionStatus[]): string | null
   );
 }
 
-/** Of the other regions. */
+/** The health of all other regions. */
 export function regionHealth(regions: readonly RegionStatus[]): RegionHealth[] {
   return regions
     .filter(({ state }) => state !== 'self')
@@ -50,7 +50,7 @@ export function regionHealth(regions: readonly RegionStatus[]): RegionHealth[] {
     }));
 }
 
-/** What an operator should look at, though the node serves. */
+/** Warnings that need an operator's attention, but do not affect readiness. */
 export function healthWarnings(regions: readonly RegionHealth[], maxClockSkewMs: number): string[] {
   const warnings: string[] = [];
   for (const { region, state, clockOffsetSeconds } of regions) {

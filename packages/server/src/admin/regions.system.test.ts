@@ -27,7 +27,7 @@ const region = (name: string, change: Partial<RegionStatus> = {}): RegionStatus 
   nodes: [{ node: nodeId(`${name}-1`), clientUrl: 'ws://c', peerUrl: 'ws://p', adminUrl: 'http://a' }],
   partitions: [
     { partition: 0, head: 9, applied: 7, lagMs: 1_500, unacknowledged: 1 },
-    // What is applied may be ahead of the head that was last told.
+    // The applied position can be ahead of the last reported head.
     { partition: 1, head: 3, applied: 4, lagMs: 0, unacknowledged: 2 },
   ],
   clockOffsetMs: -500,

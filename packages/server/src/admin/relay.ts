@@ -31,7 +31,7 @@ export interface RelayOptions {
   readonly certificates: LiveCertificates | null;
 }
 
-/** What commands need of other nodes. The rest of the admin API stays on the admin port. */
+/** The admin routes that CLI commands need on other nodes. The rest of the admin API stays on the admin port. */
 const relayedPaths =
   /^\/(status|admin\/upgrade|admin\/backup(\/cut|\/restore)?|admin\/regions(\/[\w.-]+\/leased-keys)?)$/;
 
@@ -73,7 +73,8 @@ export function addRelay(options: RelayOptions): void {
       if (isOwn(target)) request.url = target.rest;
       return admin.routing(request, response);
     });
-    // The console uses the one address that a proxy may show. Nobody presents a client certificate there.
+    // The console connects through the admin port, which may be the only address that a proxy exposes. That port checks
+    // no client certificates, so it serves no WebSockets if they are required.
     if (server === admin.server && own.tlsClients) continue;
     server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
       const target = targetOf(request.url);
@@ -142,7 +143,7 @@ async function tunnel(options: RelayOptions, target: Target, upgrade: IncomingUp
   const { request, socket } = upgrade;
   const closed = new AbortController();
   socket.once('close', () => closed.abort());
-  // The gateway refuses the path.
+  // Let the gateway reject the request, which it does for this path.
   if (!(await options.admits(request))) return options.upgrade(request, socket, upgrade.head);
   const tls = tlsOf(options);
   const caller = { tls, accessToken: tokenOf(request.headers) ?? undefined, signal: closed.signal };

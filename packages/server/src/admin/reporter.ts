@@ -10,7 +10,7 @@ export function factsOf(status: Facts['status'], replica: ReplicaLike | null, di
   return { status, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped };
 }
 
-/** Logs what changes around the node, starting from `before`. It looks once a second, so it misses whatever is shorter. */
+/** Logs changes of the node's status, starting from `before`. It polls once a second, so it misses shorter changes. */
 export function reportNews(before: Facts, facts: () => Facts, log: Logger): NodeJS.Timeout {
   let last = before;
   return setInterval(() => {

@@ -2,8 +2,9 @@ import { mismatchOf, valuesAt, type Claims } from './claims.ts';
 import type { BindingRecord, ClaimCondition } from './records.ts';
 
 /**
- * Finds the roles that the bindings of one issuer grant. Every connection asks again after a change of the rules, so each binding is
- * indexed by its rarest condition, and a token is compared only with the bindings that share one with it.
+ * Finds the roles that the bindings of one issuer grant. Every connection repeats this lookup after a change of the
+ * rules, so each binding is indexed by its rarest condition, and a token is compared only with the bindings whose
+ * indexed condition it meets.
  */
 export class BindingIndex {
   /** By the name of a claim, then by its value. */
@@ -26,7 +27,7 @@ export class BindingIndex {
     }
   }
 
-  /** Sorted; empty if no binding matches. */
+  /** The granted roles, sorted. Empty if no binding matches. */
   rolesOf(claims: Claims): string[] {
     const roles = new Set<string>();
     for (const [name, byValue] of this.#bindings) {

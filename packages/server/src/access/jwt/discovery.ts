@@ -19,7 +19,7 @@ export async function fetchKeys({ url, ca }: IssuerRecord, signal: AbortSignal):
   const discovery = `${url.replace(/\/$/, '')}/.well-known/openid-configuration`;
   const { issuer, jwks_uri: address } = await read(discovery);
   if (issuer !== url) throw new Error(`${discovery}: the issuer is ${quote(issuer)}; the URL must be exactly that`);
-  // A provider elsewhere must not direct the node to a plaintext port of the node's own machine.
+  // A remote provider must not direct the node to a plaintext port of the node's own machine.
   if (
     typeof address !== 'string' ||
     !isProtectedUrl(address) ||

@@ -7,7 +7,7 @@ export interface KeysHost {
   readonly nowMs: () => number;
   readonly fetchKeys: (issuer: IssuerRecord, signal: AbortSignal) => Promise<readonly SigningKey[]>;
   readonly kept: Pick<KeptKeys, 'read' | 'save'>;
-  /** Fetching has begun to fail, fails in another way, or works again (`failure` is null). */
+  /** Called when fetching begins to fail, fails in another way, or works again (`failure` is null). */
   readonly onFailure: (issuer: string, failure: string | null) => void;
 }
 
@@ -76,7 +76,10 @@ export class IssuerKeys {
     return null;
   }
 
-  /** Fetches the keys unless they include `keyId`. Above the rate limit it resolves at once, and fetches as soon as it may. */
+  /**
+   * Fetches the keys unless they include `keyId`. Above the rate limit it resolves immediately, and fetches as soon as
+   * the limit allows.
+   */
   async lookFor(keyId: string | undefined): Promise<void> {
     // A fetch that is in progress may have begun before the key was published.
     if (!this.#knows(keyId)) await this.#fetch;

@@ -22,9 +22,9 @@ export interface Signature {
 export interface Login {
   readonly issuer: string;
   readonly subject: string;
-  /** Stands for the issuer and the subject. */
+  /** A stable ID, derived from the issuer and the subject. */
   readonly identity: string;
-  /** The issuer and the name claim. It is readable, but need not be unique or lasting. */
+  /** The issuer and the name claim. It is readable, but need not be unique or stable. */
   readonly author: string;
   readonly roles: readonly string[];
   readonly endMs: number;
@@ -78,7 +78,7 @@ export class Issuers {
     return (await signatureOf(jwt, issuers)) ?? this.#unverified(jwt, issuers);
   }
 
-  /** What a verified token is worth under the current records. Its roles are empty if no binding matches. */
+  /** The login of a verified token under the current records. Its roles are empty if no binding matches. */
   loginOf(jwt: Jwt, signature: Signature): Login | Refusal {
     const issuers = this.#issuersOf(jwt);
     if ('reason' in issuers) return issuers;
@@ -109,7 +109,9 @@ export class Issuers {
     return this.#issuers.get(issuer)?.keys.has(key) === true;
   }
 
-  /** The issuers that the token claims to be from and for, if it is within its time. */
+  /**
+   * The issuers that match the token's `iss` and `aud` claims, provided that the token is within its validity period.
+   */
   #issuersOf({ claims }: Jwt): readonly Issuer[] | Refusal {
     const named = [...this.#issuers.values()].filter(({ record }) => record.url === claims['iss']);
     if (named.length === 0)

@@ -8,7 +8,7 @@ import { problemOf, type Jwt, type Refusal } from './jwt.ts';
 export interface JwtCallerHost {
   readonly table: AccessTable;
   readonly nowMs: () => number;
-  /** A verification has ended. `refusal` is null if the token was accepted. */
+  /** Called when a verification has finished. `refusal` is null if the token was accepted. */
   readonly onVerified: (refusal: Refusal | null) => void;
 }
 
@@ -23,12 +23,12 @@ const unverified: Refusal = { reason: 'signature', detail: 'the token has not be
 export class JwtCaller implements Caller {
   readonly #jwt: Jwt | Refusal;
   readonly #host: JwtCallerHost;
-  /** Stands in while access control is off. */
+  /** The anonymous caller, which is used while access control is off. */
   readonly #open: Caller;
   #signature: Signature | Refusal = unverified;
   #verification: Promise<void> | null = null;
   #grant: LoginGrant | Refusal = unverified;
-  /** The version of the rules from which `#grant` follows. */
+  /** The version of the rules from which `#grant` was derived. */
   #version = -1;
   /** The last login that the token had. It still names the caller after the token has lost its rights. */
   #login: Login | null = null;
@@ -61,7 +61,10 @@ export class JwtCaller implements Caller {
     return 'reason' in grant ? grant : null;
   }
 
-  /** A refused token is verified again on each attempt, because its issuer, its key or its time may have come since. */
+  /**
+   * A rejected token is verified again on each attempt, because its issuer or key may have been added since, or its
+   * validity may have begun.
+   */
   authenticate(): Promise<void> | null {
     return this.problem() === null ? null : (this.#verification ??= this.#verify());
   }

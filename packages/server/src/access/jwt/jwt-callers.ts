@@ -14,7 +14,10 @@ const cacheLengthMax = 4 * 1_024 * 1_024;
 const linesPerReasonMax = 20;
 const logWindowMs = 60_000;
 
-/** Makes the callers of JWTs, and reports refusals. An HTTP client sends its token with each request, so accepted ones are cached. */
+/**
+ * Creates the callers for JWTs, and reports rejections. An HTTP client sends its token with each request, so accepted
+ * tokens are cached.
+ */
 export class JwtCallers {
   readonly #host: JwtCallersHost;
   /** Oldest first. */
@@ -23,7 +26,7 @@ export class JwtCallers {
   /** The details that were logged in this window, by reason. */
   readonly #logged = new Map<string, Set<string>>();
   #loggedSinceMs = 0;
-  /** By reason. */
+  /** The number of rejected tokens, by reason. */
   readonly refusals: Map<string, number> = new Map();
 
   constructor(host: JwtCallersHost) {

@@ -37,7 +37,7 @@ afterAll(async () => {
   await secure.region.stop();
 });
 
-/** What each API makes of a read of `shop/k` with the token. */
+/** The result of reading `shop/k` with the token, for each API. */
 async function outcomes(token: string): Promise<object> {
   const socket = await TestClient.open(secure.server.clientUrl, { headers: { authorization: `Bearer ${token}` } });
   socket.send({ kind: 'hello', protocolVersion, cluster: null });
@@ -158,7 +158,7 @@ test('a watch whose token has expired ends instead of skipping an event', async 
   const admin = await secure.connect(bootstrapToken);
   socket.request(1, { kind: 'watch', key: '', prefix: true, cursor: '' });
   let written = 0;
-  // The node looks at its connections only four times a second, so some of these writes come after the expiry.
+  // The node checks its connections only four times a second, so some of these writes happen after the expiry.
   while (socket.closed === null && socket.of('answer').at(-1)?.answer.kind !== 'error')
     await admin.ask(setOf(`shop/event-${written++}`, 'v'));
   expect(Date.now() / 1_000).toBeGreaterThanOrEqual(exp);

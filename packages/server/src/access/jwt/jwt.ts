@@ -9,7 +9,7 @@ export interface Jwt {
   readonly claims: Claims;
 }
 
-/** What the caller is told. It reveals nothing of the cluster's settings. */
+/** The reasons that the caller sees. They reveal nothing about the cluster's settings. */
 const summaries = {
   malformed: 'it is malformed',
   algorithm: 'its algorithm is not an asymmetric one',
@@ -35,14 +35,14 @@ export function problemOf(reason: RefusalReason): string {
   return `the JWT was refused: ${summaries[reason]}`;
 }
 
-/** A symmetric algorithm would let a public key act as the secret. */
+/** Only asymmetric algorithms are accepted, because a symmetric one would let a public key act as the secret. */
 export const algorithms: string[] = [
   ...['RS', 'PS', 'ES'].flatMap((family) => ['256', '384', '512'].map((bits) => family + bits)),
   'EdDSA',
   'Ed25519',
 ];
 
-/** The limit of HTTP headers, too. */
+/** The same as the size limit of HTTP headers. */
 const lengthMax = 16_384;
 /** For `nbf` and `iat`. An expiry has no tolerance. */
 const clockSkewMsMax = 60_000;

@@ -5,7 +5,7 @@ import { parseJson } from '../records.ts';
 import { keySetSchema, type SigningKey } from './records.ts';
 
 export interface FetchedKeys {
-  /** The issuer's URL at that time. */
+  /** The issuer's URL at the time of the fetch. */
   readonly url: string;
   readonly fetchedMs: number;
   readonly jwks: { readonly keys: readonly SigningKey[] };
@@ -14,10 +14,10 @@ export interface FetchedKeys {
 const prefix = 'server/issuer-keys/';
 const schema = z.object({ url: z.string(), fetchedMs: z.number(), jwks: keySetSchema });
 
-/** The signing keys that this node fetched last, on its own disk, so that it can restart while a provider is down. */
+/** Caches the last fetched signing keys on this node's disk, so that the node can restart while a provider is down. */
 export class KeptKeys {
   readonly #storage: Pick<Storage, 'get' | 'submit'>;
-  /** The disk may not have these yet, or may be full. */
+  /** An in-memory copy, because the disk write may still be pending, or the disk may be full. */
   readonly #saved = new Map<string, FetchedKeys | null>();
 
   constructor(storage: Pick<Storage, 'get' | 'submit'>) {
