@@ -12,7 +12,10 @@ export interface Asking {
 
 export type NodeAddresses = Omit<KnownNode, 'cluster'>;
 
-/** Where this very node responds: through the command's endpoint or, failing that, at an address that it advertises. */
+/**
+ * Finds an address at which this specific node responds: through the command's endpoint, or else at an address that the
+ * node advertises.
+ */
 export async function locate(
   { region, node, clientUrl, adminUrl, peerUrl = '' }: NodeAddresses,
   { db, signal, credentials }: Asking,
@@ -23,7 +26,7 @@ export async function locate(
   return locateNode(known, { ...credentials, via: db.endpoint(), signal });
 }
 
-/** The body of an error response. A proxy's has neither field. */
+/** The body of an error response. A response from a proxy has neither field. */
 interface Problem {
   readonly code?: string;
   readonly detail?: string;

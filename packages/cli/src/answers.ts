@@ -5,7 +5,7 @@ import { exitCode, isTypedError, type ExitCode } from './exit-code.ts';
 import { formatJson, jsonValue, visible } from './output.ts';
 import { shownJson, shownText, type Shown } from './shown.ts';
 
-/** What a timeout or a refusal means and what to do, on standard error; null if the call was valid. */
+/** Returns the error message and exit code for a timeout or a refusal, or null if the call succeeded. */
 export function complaint(result: Answered): { readonly text: string; readonly code: ExitCode } | null {
   if (result.outcome === 'undecided') {
     return {
@@ -27,18 +27,21 @@ function stillReplicating(replicatedTo: readonly string[]): string {
   return `the write is only known to be in ${replicatedTo.join(', ')}, and continues to replicate`;
 }
 
-/** What tells more of a write that is undecided. A quorum-less one has no ticket. */
+/** Explains how to get the outcome of an undecided write. A quorum-less write has no ticket. */
 function nextStep({ ticket, receipt }: Answered): string {
   if (ticket !== undefined) return `To get the outcome, run: skerry resolve ${ticket}`;
   return receipt === undefined ? 'Retry the write' : `To get the outcome, run: skerry receipt wait ${receipt}`;
 }
 
-/** Prints the answer to a write: one line, or the whole response as JSON. */
+/** Prints the response to a write: one line, or the full response as JSON. */
 export function printWrite(session: Session, result: KeyResult): ExitCode {
   return printDone(session, result, { json: jsonResponse(result), more: '' });
 }
 
-/** The same for a swap. A refusal shows where the key's value differs from the `expected` one, unless that value may be secret. */
+/**
+ * Like {@link printWrite}, for a swap. A refusal shows where the key's value differs from `expected`, unless the value
+ * may be secret.
+ */
 export async function printSwap(
   session: Session,
   result: KeyResult,
@@ -62,18 +65,18 @@ async function mayBeSecret({ db }: Session, key: string): Promise<boolean> {
   }
 }
 
-/** The same for a delete, which tells whether there was such a key. */
+/** Like {@link printWrite}, for a delete. Reports whether the key existed. */
 export function printDelete(session: Session, result: DeleteResult): ExitCode {
   const { existed } = result;
   const done = existed === undefined ? {} : { done: existed ? 'deleted' : 'there was no such key' };
   return printDone(session, result, { json: jsonResponse(result), more: '', ...done });
 }
 
-/** The same for a write of any other type, with the value that it led to where that is told. */
+/** Like {@link printWrite}, for a type other than a register. Includes the resulting value if the response has one. */
 export async function printUpdate(session: Session, result: ViewResult): Promise<ExitCode> {
   const json = session.output === 'json' ? await jsonOfView(result) : {};
   const more = result.view === null || session.output === 'json' ? '' : `\t${visible(await shownText(result.view))}`;
-  // What is there instead of what a write would have taken.
+  // For a refused write, show the key's current value.
   const refused =
     result.outcome !== 'refused'
       ? undefined
@@ -112,7 +115,7 @@ function regionsText({ replicatedTo }: Pick<Answered, 'replicatedTo'>): string {
   return replicatedTo === undefined ? '' : `\tregions ${replicatedTo.join(',')}`;
 }
 
-/** Prints the value of a key, bare: text ends in one newline, bytes (`raw`) are left as they are. */
+/** Prints only the value of a key. Text ends in a newline; with `raw`, the bytes are printed unchanged. */
 export function printValue(session: Session, result: KeyResult, raw: boolean): ExitCode {
   const { terminal, output } = session;
   const failed = complaint(result);
@@ -141,7 +144,7 @@ export function printValue(session: Session, result: KeyResult, raw: boolean): E
   return exitCode.valid;
 }
 
-/** Prints what is read of any other type: `print` gives it as a table. */
+/** Prints the result of reading a type other than a register. `print` formats the value for table output. */
 export async function printView(
   session: Session,
   result: ViewResult,

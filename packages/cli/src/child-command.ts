@@ -1,27 +1,27 @@
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 
-/** After this it is not asked any more. */
+/** The grace period between SIGTERM and SIGKILL. */
 const killAfterMs = 5_000;
-/** What a shell ends with when there is no such command, and when it may not be run. */
+/** The exit codes that a shell uses for a command that does not exist, and for a command that cannot be executed. */
 const notFoundCode = 127;
 const notRunnableCode = 126;
 
 export interface StartOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Told why it could not be run. */
+  /** Called with the reason if the command could not be started. */
   readonly onFailure: (problem: string) => void;
 }
 
 export interface ChildCommand {
-  /** null: it could not be run. */
+  /** Null if the command could not be started. */
   readonly pid: number | null;
-  /** Its exit code, as a shell tells it: 128 and the signal's number when a signal ended it. Never rejects. */
+  /** The exit code, as a shell reports it: 128 plus the signal number if a signal killed the process. Never rejects. */
   readonly exited: Promise<number>;
   readonly kill: (signal: NodeJS.Signals) => void;
 }
 
-/** Starts a command on this terminal. */
+/** Starts a command that inherits this process's standard input, output and error. */
 export function startChildCommand(
   [file = '', ...args]: readonly string[],
   { env, onFailure }: StartOptions,
@@ -37,7 +37,10 @@ export function startChildCommand(
   return { pid: child.pid ?? null, exited, kill: (signal) => child.kill(signal) };
 }
 
-/** Runs a command to its end. `stop` aborted: it is to end (SIGTERM, and SIGKILL five seconds later). Never rejects. */
+/**
+ * Runs a command and resolves to its exit code. If `stop` is aborted, sends SIGTERM, and SIGKILL five seconds later.
+ * Never rejects.
+ */
 export async function runChildCommand(
   words: readonly string[],
   { stop, ...options }: StartOptions & { readonly stop: AbortSignal },

@@ -1,12 +1,12 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-// Loading it must not count as connecting.
+// Load the module up front, so that its load time does not count as connection time.
 import './client-database.ts';
 import { expectTimeBelow } from '../../../test/lib/timing.ts';
 import { runCli } from './program.ts';
 import { testTerminal } from './testing/test-terminal.ts';
 
-/** An address where something listens and says nothing, or nothing listens any more. */
+/** Returns the address of a server that never responds or, if `listens` is false, of a closed port. */
 async function address(listens: boolean): Promise<{ readonly url: string; [Symbol.asyncDispose](): Promise<void> }> {
   const server = createServer((socket) => socket.resume());
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -24,7 +24,7 @@ test.each([
   const terminal = testTerminal();
   const startedMs = performance.now();
   expect(await runCli(['kv', 'get', 'k', '--endpoint', node.url, '--timeout', '200'], terminal)).toBe(code);
-  // Without it, five seconds.
+  // Without `--timeout`, connecting would take five seconds.
   expectTimeBelow(performance.now() - startedMs, 4_000);
   expect(terminal.errors()).toContain(message);
 });

@@ -1,4 +1,4 @@
-/** Settings of nearly every command, and whether a value follows. */
+/** The flags that nearly every command accepts, and whether each takes a value. */
 const common: Readonly<Record<string, boolean>> = {
   '-o': true,
   '--output': true,
@@ -13,7 +13,7 @@ const common: Readonly<Record<string, boolean>> = {
   '--config': true,
 };
 
-/** Settings may stand before the command, too: `-o json` in `skerry -o json get KEY`. */
+/** Splits off the common flags that precede the command, such as `-o json` in `skerry -o json get KEY`. */
 export function splitSettings(args: readonly string[]): {
   readonly settings: readonly string[];
   readonly rest: readonly string[];
@@ -27,7 +27,10 @@ export function splitSettings(args: readonly string[]): {
   return { settings: args.slice(0, at), rest: args.slice(at) };
 }
 
-/** The command that a command line is about: `kv` in `skerry kv get`, `skerry help kv` and `skerry --help kv`. The empty string: none. */
+/**
+ * Returns the name of the top-level command, or '' if there is none: `kv` for `skerry kv get`, `skerry help kv` and
+ * `skerry --help kv`.
+ */
 export function commandNamed(args: readonly string[]): string {
   return splitSettings(args).rest.find((word) => !word.startsWith('-') && word !== 'help') ?? '';
 }

@@ -12,36 +12,44 @@ import type { OutputFormat } from './output.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface ConnectOptions extends Credentials {
-  /** Connects to this node alone, verified and if possible relayed by the connection `via`, instead of to the endpoints. */
+  /**
+   * Connects only to this node, instead of to the endpoints. The connection `via` verifies the node's identity and, if
+   * possible, relays to it.
+   */
   readonly node?: NodeAddresses & { readonly via: Database };
-  /** The region that consistent calls speak for; null or absent: that of the endpoints. */
+  /** The home region, which serves consistent calls. If null or absent, the region of the endpoints. */
   readonly home?: string | null;
-  /** false: they stay there, also while it is gone. Default true. */
+  /** If false, consistent calls stay in the home region even while it is unreachable. Default true. */
   readonly failover?: boolean;
-  /** How long a node is looked for. Default 5000. */
+  /** How long to look for a reachable node. Default 5000. */
   readonly timeoutMs?: number;
-  /** Told when the search begins, after what loads the client. */
+  /** Called when the search for a node begins, after the client library has loaded. */
   readonly onSearch?: () => void;
-  /** Called for each response from another region than the home. `known` lists the regions that the client can reach. */
+  /**
+   * Called for each response from a region other than the home region. `known` lists the regions that the client can
+   * reach.
+   */
   readonly onAway?: (region: string, home: string, known: readonly string[]) => void;
   /** Called for each response that is marked `behind`. */
   readonly onBehind?: () => void;
 }
 
-/** What the commands work with; one object per run of the program. */
+/** The state that all commands share. There is one per run of the program. */
 export interface CliContext {
-  /** Of every connection that is made; set by the command that ran, from its settings. */
+  /** The credentials for every connection. The running command sets them from its settings. */
   credentials?: Credentials;
   readonly terminal: Terminal;
-  /** Rejects only for what cannot be dialled at all; nodes that are away are tried again by the calls. */
+  /**
+   * Connects to the cluster. Rejects if no node can be reached. Once connected, calls retry the nodes that are down.
+   */
   readonly connect: (endpoints: readonly string[], signal: AbortSignal, options?: ConnectOptions) => Promise<Database>;
-  /** Set by the command that ran. */
+  /** The exit code, set by the command that ran. */
   exit: number;
 }
 
 /**
- * Makes `body` the action of `command`: it gets the flags and the arguments, and what it resolves to becomes the exit
- * code. Flags are what commander parsed; `Flags` must agree with the options that were declared.
+ * Makes `body` the action of `command`. It receives the flags and the arguments, and its result becomes the exit code.
+ * Commander parses the flags, so `Flags` must match the declared options.
  */
 export function onRun<Flags extends object>(
   context: CliContext,
@@ -53,7 +61,10 @@ export function onRun<Flags extends object>(
   });
 }
 
-/** The arguments, with a key or a prefix as `kv ls --keys-only` prints it made a key again. */
+/**
+ * Returns the arguments. A leading key or prefix is unescaped, so that the output of `kv ls --keys-only` is valid
+ * input.
+ */
 function namedKeys({ args, registeredArguments: [first] }: Command): readonly string[] {
   const [named, ...rest] = args;
   return named !== undefined && (first?.name() === 'key' || first?.name() === 'prefix')
@@ -131,7 +142,7 @@ export function callOptions(flags: DeadlineFlags, terminal: Terminal): CallOptio
   return { blocking: flags.wait, signal, ...regions };
 }
 
-/** What a command that talks to a cluster gets besides its flags and arguments. */
+/** The connection and output settings of a command that calls a cluster. */
 export interface Session {
   readonly db: Database;
   readonly terminal: Terminal;
@@ -145,7 +156,9 @@ const connectAgainMs = 250;
 type TimedFlags = ConnectionFlags & Partial<DeadlineFlags>;
 type SessionBody<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
 
-/** Like {@link onRun}, with a connection that is closed at the end. `--timeout` is for connecting and the call together. */
+/**
+ * Like {@link onRun}, with a connection that is closed afterwards. `--timeout` covers connecting and the call together.
+ */
 export function onSession<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
@@ -158,7 +171,7 @@ export function onSession<Flags extends ConnectionFlags>(
   );
 }
 
-/** The same for a command that makes many calls: each of them has all of `--timeout`, and so has connecting. */
+/** Like {@link onSession}, for a command that makes many calls. Connecting and each call get the full `--timeout`. */
 export function onLongSession<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
@@ -250,13 +263,14 @@ export function routeOf({
   home,
   failover,
 }: Settings): Pick<Settings, 'endpoints' | 'home' | 'failover'> {
-  // A dead region cannot announce the others. The home is named, so that it stays the first region in that case.
+  // An unreachable region cannot announce the other regions, so add their endpoints here. Set the home region
+  // explicitly, so that it remains the first region even then.
   const others = failover ? (dev?.otherEndpoints ?? []) : [];
   const first = others.length === 0 ? null : (dev?.firstRegion ?? null);
   return { endpoints: [...endpoints, ...others], home: home ?? first, failover };
 }
 
-/** What took no time worth speaking of leaves all of it. */
+/** Returns the `timeout` flag reduced by `passedMs`. Less than 10 ms is ignored. */
 function whatIsLeft({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
   return timeout === undefined || passedMs < 10 ? {} : { timeout: Math.max(1, Math.ceil(timeout - passedMs)) };
 }
@@ -279,17 +293,17 @@ function warnings(terminal: Terminal): Required<Pick<ConnectOptions, 'onAway' | 
   };
 }
 
-/** For an option that can be repeated. */
+/** Collects the values of a repeatable flag. */
 export function collect(text: string, before: readonly string[] = []): string[] {
   return [...before, text];
 }
 
-/** A whole number from 1. */
+/** Parses an integer of at least 1. */
 export function parseCount(text: string): number {
   return parseWhole(text, 1);
 }
 
-/** A whole number from 0. */
+/** Parses an integer of at least 0. */
 export function parseIndex(text: string): number {
   return parseWhole(text, 0);
 }
@@ -321,7 +335,7 @@ function parseWhole(text: string, min: number): number {
   throw new InvalidArgumentError(`It must be an integer of at least ${min}.`);
 }
 
-/** Collects words separated by commas, of a flag that may be given more than once. */
+/** Collects the comma-separated values of a repeatable flag. */
 export function collectList(text: string, before: readonly string[] | undefined): string[] {
   return [
     ...(before ?? []),

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { CompiledCode } from './compiled-code.ts';
 
-// V8 remembers what this process has compiled; each start shall be as that of a new one.
+// Disable V8's in-process compilation cache, so that each start behaves like a new process.
 setFlagsFromString('--no-compilation-cache');
 
 let folder: string;
@@ -25,7 +25,7 @@ afterEach(() => {
   removeTestDirectory(folder);
 });
 
-/** Loads, runs and keeps, as one process would. */
+/** Loads and runs the bundle and saves the code cache, as one process would. */
 function start(folders: readonly string[] = [kept]): string {
   const code = new CompiledCode(folder, 'run', folders);
   const result = (code.load('main.cjs') as { run: () => string }).run();

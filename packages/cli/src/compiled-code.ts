@@ -7,7 +7,7 @@ import { crc32 } from 'node:zlib';
 
 interface Part {
   readonly file: string;
-  /** V8 itself compares no more than the length of a source. */
+  /** The checksum of the source. V8 itself checks only the source's length. */
   readonly sourceCrc: number;
   readonly bytes: number;
 }
@@ -36,11 +36,13 @@ type ModuleFunction = (
 ) => void;
 
 /**
- * Loads the CommonJS files of a bundle, and keeps what V8 made of them for the next start: reading that takes a fifth of the time
- * of compiling. Node has the same in `module.enableCompileCache`, from version 22.1 and not in 20.
+ * Loads the CommonJS files of a bundle, and caches V8's compiled code for the next start. Reading the cache takes a
+ * fifth of the time of compiling. Node offers this as `module.enableCompileCache`, but only from version 22.1, not in
+ * 20.
  *
- * Code that was kept is trusted like the bundle, so it lies beside the bundle, or in the user's own cache folder where that
- * cannot be written. What is damaged, of another version of Node or of another source is compiled anew.
+ * Cached code is trusted like the bundle, so it is stored next to the bundle, or in the user's own cache directory if
+ * that location is not writable. The source is compiled again if the cache is corrupt, or was made by another version
+ * of Node or from another source.
  */
 export class CompiledCode {
   readonly #folder: string;
@@ -51,10 +53,13 @@ export class CompiledCode {
   readonly #known: ReadonlyMap<string, Compiled>;
   #isComplete = true;
 
-  /** `purpose` names what is run: each has the functions that it needs. `folders` are where they are kept, the best first. */
+  /**
+   * `purpose` names the command: each command has its own cache file with the functions that it uses. `folders` lists
+   * the cache directories in order of preference.
+   */
   constructor(folder: string, purpose: string, folders: readonly string[]) {
     this.#folder = folder;
-    // The tag is of the version, of the flags and of the processor.
+    // The tag depends on the V8 version, the V8 flags and the CPU.
     this.#files = folders.map((each) => join(each, `${purpose}-${cachedDataVersionTag().toString(36)}`));
     this.#require = createRequire(join(folder, 'index.cjs'));
     this.#known = this.#files.reduce<ReadonlyMap<string, Compiled>>(
@@ -63,7 +68,7 @@ export class CompiledCode {
     );
   }
 
-  /** What the file of this name exports. */
+  /** Loads a file of the bundle and returns its exports. */
   load(name: string): unknown {
     const before = this.#modules.get(name);
     if (before !== undefined) return before.exports;
@@ -87,14 +92,17 @@ export class CompiledCode {
     return module.exports;
   }
 
-  /** Keeps all functions that ran, if some had to be compiled from their source. Where nothing can be written, nothing is kept. */
+  /**
+   * Saves the code of all functions that ran, if any file had to be compiled from source. Does nothing if no cache
+   * directory is writable.
+   */
   keep(): void {
     if (this.#isComplete) return;
     for (const file of this.#files) {
       const fresh = `${file}.${process.pid}`;
       try {
         mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-        // First, since the compiled code takes longer to gather than the refusal of a folder to come.
+        // Check that the directory is writable first, because serializing the compiled code is slower.
         writeFileSync(fresh, '', { flag: 'wx', mode: 0o600 });
       } catch {
         continue;
@@ -127,7 +135,10 @@ export class CompiledCode {
   }
 }
 
-/** Empty: there is none, or it is damaged, as a power cut may leave it. V8 would crash on such code. */
+/**
+ * Returns an empty map if the cache file is missing or corrupt, for example after a power failure. V8 would crash on
+ * corrupt code.
+ */
 function readCompiled(file: string): ReadonlyMap<string, Compiled> {
   const found = new Map<string, Compiled>();
   try {

@@ -9,7 +9,7 @@ export interface Credentials {
   readonly accessToken?: AccessToken | undefined;
 }
 
-/** How settings name them, in flags and in the config file. */
+/** The credential settings as they appear in flags and in the config file. */
 export interface CredentialSettings {
   readonly tlsCa?: string;
   readonly tlsCert?: string;
@@ -23,7 +23,7 @@ type CredentialField = Exclude<keyof CredentialSettings, 'rereadToken'>;
 
 export const credentialFields: readonly CredentialField[] = ['tlsCa', 'tlsCert', 'tlsKey', 'accessToken'];
 
-/** Reads the files that the first of these names which names any. */
+/** Takes each setting from the first source that has it, and reads the PEM files. */
 export function readCredentials(sources: readonly CredentialSettings[]): Credentials {
   const named = (field: CredentialField): string | undefined =>
     sources.map((source) => source[field]).find((value) => value !== undefined && value !== '');
@@ -43,7 +43,7 @@ function tokenOf({ accessToken = '', rereadToken }: CredentialSettings): AccessT
     try {
       last = oneLine(rereadToken());
     } catch {
-      // The file is being rewritten. If the last token has expired, the node says so.
+      // The file is being rewritten, so keep the last token. The node reports an error if that token has expired.
     }
     return last;
   };

@@ -1,10 +1,10 @@
 import { jsonValue, shorten } from './output.ts';
 
 const shownMax = 60;
-/** Shown of what stands before the first character that differs. */
+/** The number of characters shown before the first difference. */
 const contextLength = 15;
 
-/** What a key has, and what it was expected to have: for people, in one line. */
+/** Describes in one line how a key's value differs from the expected value. */
 export function difference(actual: Uint8Array | null, expected: Uint8Array | null): string {
   if (actual === null) return 'The key does not exist.';
   if (expected === null) return `The key already exists: ${quoted(actual)}.`;
@@ -17,7 +17,7 @@ export function difference(actual: Uint8Array | null, expected: Uint8Array | nul
   const at = firstDifference(has, wanted);
   const both = `The value is ${quotedFrom(has, at)}; expected ${quotedFrom(wanted, at)}`;
   const lineEnd = has.slice(wanted.length);
-  // `echo fast | kv set k -` keeps the line end, which no argument of a shell's $(…) can have.
+  // `echo fast | kv set k -` stores the trailing newline, but a shell's $(…) strips it from an argument.
   if (has.startsWith(wanted) && /^\r?\n$/.test(lineEnd))
     return (
       `${both}. They differ only in the trailing newline. To include it, pass the old value on standard input: ` +
@@ -38,7 +38,7 @@ function quoted(bytes: Uint8Array): string {
   return text === null ? `${bytes.length} bytes, not text` : quotedFrom(text, 0);
 }
 
-/** A long text begins shortly before the character at `at`. */
+/** Quotes `text`. For a long text, the excerpt starts shortly before index `at`. */
 function quotedFrom(text: string, at: number): string {
   const from = text.length <= shownMax ? 0 : Math.max(0, at - contextLength);
   return `${from > 0 ? '…' : ''}${shorten(JSON.stringify(text.slice(from, from + 2 * shownMax)), shownMax)}`;

@@ -1,6 +1,6 @@
 import type { SkerryError } from '@skerry/client';
 
-/** Exit codes of every `skerry` command; docs/cli.md. */
+/** The exit codes of every `skerry` command. See docs/cli.md. */
 export const exitCode = {
   valid: 0,
   /** Wrong usage, no connection, a typed error from the cluster. */
@@ -8,13 +8,13 @@ export const exitCode = {
   /** Not found, a mismatch, a refusal. */
   refused: 2,
   timeout: 3,
-  /** An import, export or restore has left something out, or an apply stopped halfway. */
+  /** An import, export or restore skipped something, or an apply stopped halfway. */
   incomplete: 4,
 } as const;
 
 export type ExitCode = (typeof exitCode)[keyof typeof exitCode];
 
-/** A failure that the user can act on: printed as one line without a stack, and the command ends with `code`. */
+/** A failure that the user can act on. It is printed without a stack trace, and the command exits with `code`. */
 export class CliError extends Error {
   override readonly name = 'CliError';
   readonly code: ExitCode;
@@ -25,7 +25,7 @@ export class CliError extends Error {
   }
 }
 
-/** An error of the one table. By name, since the class is only loaded with the client. */
+/** Tests for a `SkerryError` by name, because the class is only loaded with the client library. */
 export function isTypedError(error: unknown): error is SkerryError {
   return error instanceof Error && error.name === 'SkerryError';
 }

@@ -1,18 +1,22 @@
 import { readFileSync } from 'node:fs';
 import { utf8Decode } from '@skerry/base';
 
-/** What Node puts in place of bytes that are not UTF-8. */
+/** The character that Node substitutes for bytes that are not UTF-8. */
 const replacement = '\uFFFD';
 
-/** What the system handed over, before Node made text of it; null where it does not tell. */
+/**
+ * The raw arguments and environment of the process, before Node decoded them. Null if the operating system does not
+ * expose them.
+ */
 export interface Handed {
   readonly args: readonly Uint8Array[] | null;
   readonly environment: readonly Uint8Array[] | null;
 }
 
 /**
- * Why what a command was given is not what it would work with: a terminal in Latin-1 sends `café` with a byte that is no UTF-8,
- * Node reads `caf\uFFFD`, and another key than was meant is written, or the same for `café` and `cafè`. null: all is as it was given.
+ * Returns an error message if an argument or a `SKERRY_` variable is not valid UTF-8, or null if all are valid. A
+ * Latin-1 terminal sends `café` with an invalid byte, which Node decodes as `caf\uFFFD`. The command would then write
+ * the wrong key, and the same key for `café` and `cafè`.
  */
 export function givenProblem(
   args: readonly string[],
@@ -37,12 +41,15 @@ export function givenProblem(
   return null;
 }
 
-/** U+FFFD may have been meant: keys that were written so must be found. */
+/**
+ * Whether `raw` is valid UTF-8 for `text`. U+FFFD may be intentional, because keys that contain it must remain
+ * accessible.
+ */
 function isText(raw: Uint8Array | undefined, text: string): boolean {
   return raw !== undefined && utf8Decode(raw) === text;
 }
 
-/** Bytes beyond ASCII as `\xE9`. */
+/** Formats bytes outside printable ASCII as `\xE9`. */
 function shown(raw: Uint8Array | undefined, text: string): string {
   if (raw === undefined) return text;
   return [...raw]

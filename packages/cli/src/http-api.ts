@@ -12,7 +12,7 @@ export interface Order {
   readonly path: string;
   readonly body?: object;
   readonly timeoutMs?: number;
-  /** True of a POST that changes nothing. */
+  /** True for a request that changes nothing, even if it is a POST. */
   readonly isQuery?: boolean;
 }
 

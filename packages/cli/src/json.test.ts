@@ -6,7 +6,7 @@ describe('JSON that keeps its numbers', () => {
   test('comes out as it went in', () => {
     for (const text of ['-0', '9007199254740993', '-9223372036854775808', '18446744073709551615', '1e+300', '0.1', '3'])
       expect(jsonText(parseJson(`{"n":[${text}]}`))).toBe(`{"n":[${text}]}`);
-    // What JSON.stringify makes of 1e20.
+    // `JSON.stringify` writes 1e20 in this form.
     expect(parseJson('100000000000000000000')).toBe(1e20);
   });
 

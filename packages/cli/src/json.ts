@@ -3,19 +3,19 @@ import { parse, stringify } from 'lossless-json';
 
 const minusZero = { test: (value: unknown): boolean => Object.is(value, -0), stringify: () => '-0' };
 
-/** JSON in which each number stands as it is: `JSON.stringify` throws at a bigint, and writes 0 for -0. */
+/** Serializes JSON with exact numbers. `JSON.stringify` throws on a bigint, and writes 0 for -0. */
 export function jsonText(value: unknown, indent?: number): string {
   return stringify(value, undefined, indent, [minusZero]) ?? 'null';
 }
 
 /**
- * Throws an Error that says what `text` is instead of JSON, and where. A whole number that a `number` would round is a bigint, also one of more than 64
- * bits, which documents refuse with its place.
+ * Parses JSON, or throws an Error with the problem and its position. An integer that a `number` would round becomes a
+ * bigint. That includes integers of more than 64 bits, which documents later reject with their location.
  */
 export function parseJson(text: string): unknown {
   const bare = withoutMark(text);
   try {
-    // As JSON.parse has it, the last of two members of one name counts.
+    // As in `JSON.parse`, the last of two members with the same name wins.
     return parse(bare, null, { parseNumber: exactNumber, onDuplicateKey: ({ newValue }) => newValue });
   } catch (error) {
     if (error instanceof RangeError) throw new Error('nested too deeply to parse', { cause: error });

@@ -1,7 +1,8 @@
 /*
- * Keys as lines of text, for shells. A key may hold a line break: printed as it is, `a⏎b` would be two keys to whoever reads lines,
- * and `kv del b` would delete another one. It is printed as `$'a\nb'`, which commands take for the same key, and which bash and zsh
- * read likewise. A key that looks like that itself is printed so too. Every other key stands for itself.
+ * Escapes keys for line-based output to shells. A key may contain a newline. Unescaped, `a⏎b` would look like two keys
+ * to a script, and `kv del b` would delete the wrong key. Such a key is printed in ANSI-C quotes (`$'…'`), which
+ * Skerry's commands, bash and zsh all decode. A key that itself looks like an escaped key is escaped too. All other
+ * keys are printed unchanged.
  */
 
 const begin = "$'";
@@ -12,26 +13,32 @@ const long: Readonly<Record<string, string>> = Object.fromEntries(
   Object.entries(short).map(([raw, name]) => [name, raw]),
 );
 
-/** What ends a line for some reader, what drives a terminal, and blanks at either end, which `read` drops. */
+/**
+ * Matches line terminators, terminal control characters, and leading or trailing blanks, which the shell's `read`
+ * drops.
+ */
 // eslint-disable-next-line no-control-regex -- control characters are what this is about
 const misread = /[\u0000-\u0008\u000a-\u001f\u007f-\u009f\u2028\u2029]|^[ \t]|[ \t]$/;
 
-/** One line for a key, from which {@link keyOf} makes it again. */
+/** Formats a key as one line. {@link keyOf} is the inverse. */
 export function keyLine(key: string): string {
   return misread.test(key) || isEscaped(key) ? escape(key) : key;
 }
 
-/** A key that is handed over whole, behind a NUL for example: only what {@link keyOf} would take for another one is escaped. */
+/**
+ * Formats a key for output that is not line-based, such as NUL-separated output. Escapes only keys that {@link keyOf}
+ * would misread.
+ */
 export function keyArgument(key: string): string {
   return isEscaped(key) ? escape(key) : key;
 }
 
-/** The key that an argument names. */
+/** Returns the key that an argument denotes, unescaping it if necessary. */
 export function keyOf(argument: string): string {
   return isEscaped(argument) ? unescape(argument) : argument;
 }
 
-/** Only exactly what {@link keyLine} prints: `$'x'` has nothing to escape, so it is a key of that name. */
+/** True only for the exact form that {@link keyLine} prints. `$'x'` has nothing to escape, so it is a literal key. */
 function isEscaped(text: string): boolean {
   if (!text.startsWith(begin) || !text.endsWith(end) || text.length < begin.length + end.length) return false;
   const key = unescape(text);

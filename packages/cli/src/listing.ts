@@ -2,14 +2,14 @@ import { jsonText } from './json.ts';
 import { TableText, type Column } from './output.ts';
 import type { Terminal } from './terminal.ts';
 
-/** Text is written in pieces of about this length. */
+/** Output is written in chunks of about this length. */
 const pieceLength = 64 * 1_024;
-/** Rows of a table that are lined up with each other; those that follow are as wide as these, or wider where they must be. */
+/** The number of table rows that are aligned together. In later batches, a column keeps its width or grows. */
 const alignedMax = 10_000;
 
 /**
- * Prints a listing while it is read, so that it may be larger than memory, and no faster than its reader takes it. Where that
- * one has seen enough (`| head`), the rest is not asked for.
+ * Streams a listing with backpressure, so that it may be larger than memory. Stops fetching when the reader closes the
+ * pipe (`| head`).
  */
 export async function printListing(terminal: Terminal, parts: AsyncIterable<string>): Promise<void> {
   let text = '';
@@ -23,7 +23,7 @@ export async function printListing(terminal: Terminal, parts: AsyncIterable<stri
       if (terminal.outClosed) return;
     }
   } catch (error) {
-    // What was under way when the reader went is given up, too.
+    // Ignore errors from requests that were in progress when the reader closed the pipe.
     if (terminal.outClosed) return;
     throw error;
   }
@@ -58,7 +58,7 @@ export async function* tableParts<Row>(
   yield table.format(lines);
 }
 
-/** As many as are wanted; no more are asked for. */
+/** Yields the first `count` items, and requests no more. */
 export async function* firstOf<Item>(items: AsyncIterable<Item>, count: number): AsyncGenerator<Item> {
   let left = count;
   for await (const item of items) {

@@ -6,15 +6,18 @@ import type * as Program from './index.ts';
 import { holdHangUp } from './server/hang-up.ts';
 import { setServerFlags } from './server-flags.ts';
 
-/** A node has run by then what it runs all the time. */
+/** The delay before a node saves its code cache. By then it has run all its common code paths. */
 const serverKeepAfterMs = 15_000;
 
-/** The entry of the bundled program: `folder` is the bundle's, where the command line is `command.cjs` and a node `server.cjs`. */
+/**
+ * The entry point of the bundled program. `folder` is the bundle's directory, which has `command.cjs` for the CLI and
+ * `server.cjs` for a node.
+ */
 export function start(folder: string): Promise<void> {
   const name = commandNamed(process.argv.slice(2));
   const isServer = name === 'server';
   if (isServer) holdHangUp();
-  // Before anything is compiled: the flags are part of what compiled code is good for.
+  // Set the flags before anything is compiled, because cached code is only valid for the same flags.
   if (isServer) setServerFlags();
   const code = new CompiledCode(folder, /^[a-z]+$/.test(name) ? name : 'help', [
     join(folder, 'compiled'),
@@ -25,7 +28,7 @@ export function start(folder: string): Promise<void> {
       code.keep();
     }, serverKeepAfterMs).unref();
   } else {
-    // A word that is no command ends with another code, and would leave a file for each slip.
+    // Save only on success. Otherwise each mistyped command name would leave a cache file.
     process.once('exit', (exitCode) => {
       if (exitCode === 0) code.keep();
     });

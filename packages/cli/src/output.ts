@@ -2,21 +2,21 @@ import { jsonText } from './json.ts';
 
 export type OutputFormat = 'json' | 'table';
 
-/** A column of a table: its heading, and what stands in it for a row. */
+/** A table column: its heading, and a function that returns its cell for a row. */
 export interface Column<Row> {
   readonly heading: string;
   readonly cell: (row: Row) => string | number | null;
-  /** Numbers read better flush right. */
+  /** Set for numeric columns. */
   readonly alignRight?: boolean;
 }
 
-/** Rows under headings, columns two spaces apart, ending in a newline. Control characters are made visible. */
+/** Formats rows under headings, with columns two spaces apart and a final newline. Control characters are escaped. */
 export function formatTable<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string {
   const table = new TableText(columns);
   return table.format([table.headings, ...rows.map((row) => table.cells(row))]);
 }
 
-/** The text of a table, in one piece or in several: columns are as wide as the widest cell so far. */
+/** Formats a table in one or more batches. Each column is as wide as its widest cell so far. */
 export class TableText<Row> {
   readonly #columns: readonly Column<Row>[];
   readonly #widths: number[];
@@ -60,7 +60,7 @@ function cellText(value: string | number | null): string {
   return visible(String(value));
 }
 
-/** `text` with control characters escaped, so that a key or a value can neither break the table nor drive the terminal. */
+/** Escapes control characters, so that a key or a value can neither break a table nor control the terminal. */
 export function visible(text: string): string {
   // eslint-disable-next-line no-control-regex -- control characters are what this function is about
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]/g, (character) => {
@@ -69,7 +69,7 @@ export function visible(text: string): string {
   });
 }
 
-/** The beginning of `text`, cut to `lengthMax` characters with an ellipsis if something was left out. */
+/** Truncates `text` to `lengthMax` characters, with an ellipsis if it was longer. */
 export function shorten(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }
@@ -79,10 +79,7 @@ export function formatJson(value: unknown): string {
   return `${jsonText(value)}\n`;
 }
 
-/**
- * How bytes stand in JSON: as `value` when they are UTF-8, else as `valueBase64`, so that a reader can tell them
- * apart and loses nothing.
- */
+/** Represents bytes in JSON without loss: as `value` if they are valid UTF-8, and otherwise as `valueBase64`. */
 export function jsonValue(bytes: Uint8Array | null): { value: string | null } | { valueBase64: string } {
   if (bytes === null) return { value: null };
   try {

@@ -15,7 +15,9 @@ interface Listed {
   readonly load: () => Promise<(context: CliContext) => Command>;
 }
 
-/** Commands by name, each loaded only when it is wanted: a node's parts take longer to load than a key takes to read. */
+/**
+ * The commands by name. Each is loaded on demand, because loading the server's modules takes longer than reading a key.
+ */
 const listed: Readonly<Record<string, Listed>> = {
   dev: {
     about: 'run a local development cluster, one process per node, until interrupted',
@@ -138,8 +140,8 @@ async function commandOf(load: (typeof cliTypes)[number]['load']): ReturnType<Li
 }
 
 /**
- * The command line, parsed and described by commander: all of it, or of the commands not called `only` no more than their names.
- * `args`: what was typed, for what is said of slips.
+ * Builds the commander program. If `only` is set, loads only that command, and adds the others by name and description.
+ * `args` are the typed arguments, which are used to suggest corrections.
  */
 export async function buildProgram(context: CliContext, only?: string, args: readonly string[] = []): Promise<Command> {
   const program = new Command('skerry')
@@ -177,7 +179,7 @@ Flags override environment variables, which override the --config file.`,
   return program;
 }
 
-/** What was taken for an option may have been meant as a value, or as a key. */
+/** Suggests `--` when an unknown option may have been meant as a value or a key. */
 function dashHint({ registeredArguments }: Command, error: string): string {
   const [, option] = /unknown option '(.*)'/s.exec(error) ?? [];
   if (option === undefined) return '';
@@ -223,7 +225,9 @@ export async function runCli(
   }
 }
 
-/** Each command has its own settings: there they are put. */
+/**
+ * Inserts the common flags (`settings`) after the last subcommand name, because each subcommand declares them itself.
+ */
 function behindCommand(program: Command, words: readonly string[], settings: readonly string[]): string[] {
   let at = 0;
   for (let command: Command | undefined = program; ; at++) {
@@ -238,10 +242,10 @@ const connectToNodes: CliContext['connect'] = async (endpoints, signal, options)
 };
 
 async function report(error: unknown, terminal: Terminal): Promise<ExitCode> {
-  // Commander has printed it; help and version that were asked for are no failure.
+  // Commander has already printed the message. `--help` and `--version` are not failures.
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode.valid : exitCode.failure;
   if (error instanceof CliError) {
-    // Its lines are its own; all else in it may come from a file or an argument.
+    // Keep the message's newlines, but escape other control characters, which may come from a file or an argument.
     terminal.err(`skerry: ${error.message.split('\n').map(visible).join('\n')}\n`);
     return error.code;
   }
@@ -252,7 +256,7 @@ async function report(error: unknown, terminal: Terminal): Promise<ExitCode> {
   return exitCode.failure;
 }
 
-/** An error of the one table: not found and conflict are refusals, as in HTTP. */
+/** Prints a `SkerryError` and returns its exit code. Errors that map to HTTP 404, 409 or 412 count as refusals. */
 async function reportTypedError(error: SkerryError, terminal: Terminal): Promise<ExitCode> {
   const isViolation = error.code === 'SCHEMA_VIOLATION';
   terminal.err(`${visible(isViolation ? `${error.code}: ${error.detail}` : `skerry: ${error.message}`)}\n`);
@@ -265,10 +269,10 @@ async function reportTypedError(error: SkerryError, terminal: Terminal): Promise
   return httpStatus === 404 || httpStatus === 409 || httpStatus === 412 ? exitCode.refused : exitCode.failure;
 }
 
-/** A node's exit codes (those of other commands are smaller): it must end even where a disk that hangs keeps handles open. */
+/** Only a node uses exit codes from this value up. They force an exit, because a stalled disk can keep handles open. */
 const nodeExitCodeMin = 64;
 
-/** The program's entry: runs what the process was called with. */
+/** The program's entry point. Runs the command line of this process. */
 export async function main(): Promise<void> {
   const args = process.argv.slice(2);
   const problem = givenProblem(args, process.env);

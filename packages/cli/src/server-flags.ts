@@ -2,19 +2,22 @@ import { subscribe } from 'node:diagnostics_channel';
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * V8's flags for a node. It has deadlines from its first second on, and nearly all that it runs then it runs for the first time.
- * Compiled at once, without optimizing, that takes less than interpreted until it is found to be worth compiling. What of that has
- * not run for long is forgotten again: some 25 MiB in each process.
+ * V8's flags for a node.
  *
- * After a quiet minute V8 lets the heap grow by a tenth or a third only before it collects all of it again, and stays with that
- * under load: four full collections a second, and a third fewer sets. It may always grow to two and a half times what is live
- * (docs/internals/performance.md).
+ * A node has deadlines from its first second, when nearly all code runs for the first time. Compiling that code
+ * immediately, without optimization, is faster than interpreting it until it becomes hot. Baseline code that has not
+ * run for a long time is flushed, which saves about 25 MiB per process.
  *
- * Little survives a young collection, so helper threads cost more CPU time than they save, and the event loop waits for them when
- * the cores are busy.
+ * After an idle minute, V8 lets the heap grow by only a tenth to a third between full collections, and keeps that limit
+ * under load. The result is four full collections a second, and a third fewer writes. The flag always allows 2.5 times
+ * the live heap (docs/internals/performance.md).
  *
- * V8 forgets the shape of a class after two full collections that find no instance, and discards all optimized code that uses it. Readers
- * and writers of bytes live only within a turn, so nearly every hot function would be compiled again and again.
+ * Little survives a young collection, so helper threads cost more CPU time than they save, and the event loop waits for
+ * them when the cores are busy.
+ *
+ * V8 forgets the shape of a class after two full collections that find no instance, and discards all optimized code
+ * that uses it. Byte readers and writers exist only within a turn, so nearly every hot function would be recompiled
+ * repeatedly.
  */
 const serverFlags: readonly string[] = [
   '--always-sparkplug',

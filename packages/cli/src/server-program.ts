@@ -1,4 +1,7 @@
-/** What a bundle has in one file for a node: the command line with `skerry server`, and what the other commands tell of that. */
+/**
+ * The entry point of the bundle's `server.cjs`: the command line with only `skerry server` loaded, and the descriptions
+ * of the other commands.
+ */
 export { exitCodes } from '@skerry/server';
 export { serverCommand } from './commands/server.ts';
 export { main } from './program.ts';

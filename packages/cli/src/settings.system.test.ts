@@ -51,12 +51,12 @@ describe('settings', () => {
     writeDevState(folder.path, state);
     expect(resolveSettings({ home: 'region-2' }, { SKERRY_DATA: folder.path }).endpoints).toHaveLength(2);
     expect(resolveSettings({}, { SKERRY_DATA: folder.path }).endpoints).toEqual(['ws://127.0.0.1:9110']);
-    // Above every process id that Linux gives.
+    // This is above the highest process id on Linux.
     writeDevState(folder.path, { ...state, pid: 2 ** 30 });
     expect(() => resolveSettings({}, { SKERRY_DATA: folder.path })).toThrow(
       `no dev cluster is running in ${folder.path}; the previous one has stopped`,
     );
-    // Its process id went to another process, as happens after a restart of the machine.
+    // Another process has reused the process id, as happens after a reboot.
     writeDevState(folder.path, { ...state, born: '1' });
     expect(() => resolveSettings({}, { SKERRY_DATA: folder.path })).toThrow('the previous one has stopped');
   });

@@ -7,7 +7,7 @@ import { withLogin } from './login/login-token.ts';
 import type { OutputFormat } from './output.ts';
 import { accessTokenIn } from './secret-variables.ts';
 
-/** Flags that every command takes which talks to a cluster, as commander hands them over. */
+/** The flags of every command that connects to a cluster, as commander parses them. */
 export interface ConnectionFlags extends CredentialSettings {
   readonly endpoint?: readonly string[];
   readonly output?: OutputFormat;
@@ -18,9 +18,9 @@ export interface ConnectionFlags extends CredentialSettings {
 
 export interface Settings {
   readonly endpoints: readonly string[];
-  /** The region that consistent calls speak for; null: that of the endpoints. */
+  /** The home region, which serves consistent calls. If null, the region of the endpoints. */
   readonly home: string | null;
-  /** Whether they go on in another region while that one is gone. */
+  /** Whether calls fail over to another region while the home region is unreachable. */
   readonly failover: boolean;
   /** Set if the endpoints come from a dev cluster: its first region, and the endpoints of its remaining regions. */
   readonly dev: { readonly firstRegion: string; readonly otherEndpoints: readonly string[] } | null;
@@ -33,9 +33,10 @@ export const defaultDataDir = '.skerry';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Flag over environment over config file. Without any of these the endpoints are those of the running dev cluster's
- * first region, and of the home region in case the first is down. Without a dev cluster this throws, because another
- * cluster may listen on the usual port.
+ * Resolves the settings. A flag overrides the environment, which overrides the config file.
+ *
+ * If no endpoints are set, uses those of the running dev cluster's first region, and of the home region in case the
+ * first is down. Throws if there is no dev cluster either, because another cluster may listen on the default port.
  */
 export function resolveSettings(flags: ConnectionFlags, env: Environment, interrupted?: AbortSignal): Settings {
   const file = configOf(flags, env);
@@ -61,7 +62,7 @@ export function resolveSettings(flags: ConnectionFlags, env: Environment, interr
   };
 }
 
-/** The part of {@link resolveSettings} that commands need which talk to no cluster. */
+/** Resolves only the output format, for commands that do not connect to a cluster. */
 export function resolveOutput(flags: ConnectionFlags, env: Environment): OutputFormat {
   return outputOf(flags, env, configOf(flags, env));
 }
@@ -75,7 +76,7 @@ function outputOf(flags: ConnectionFlags, env: Environment, file: ConfigFile): O
   return flags.output ?? parseOutput(env['SKERRY_OUTPUT'], 'SKERRY_OUTPUT') ?? file.output ?? 'table';
 }
 
-/** The folder of the dev cluster: flag, environment or `.skerry` here. */
+/** The dev cluster's directory: from the flag, else from the environment, else `./.skerry`. */
 export function dataDirOf(flag: string | undefined, env: Environment): string {
   return flag ?? (env['SKERRY_DATA'] || defaultDataDir);
 }
@@ -91,7 +92,7 @@ export function credentialsIn(env: Environment): CredentialSettings {
   };
 }
 
-/** Those that a dev cluster made; null: another one is called. */
+/** The certificate files that a dev cluster generated. All are empty if `dev` is null. */
 export function credentialsFor(dev: DevState | null): CredentialSettings {
   const { ca = '', cert = '', key = '' } = dev?.tls ?? {};
   return { tlsCa: ca, tlsCert: cert, tlsKey: key };
@@ -173,7 +174,7 @@ function devState(env: Environment): DevState {
   return requireRunningDevState(resolve(dataDirOf(undefined, env)), otherWays);
 }
 
-/** The dev cluster that nodes at these endpoints are of, another region of it say: its certificates are for them, too. */
+/** Returns the dev cluster if all of `endpoints` belong to it, in any region, so that its certificates are used. */
 function devStateWith(endpoints: readonly string[], env: Environment): DevState | null {
   const dev = readDevState(resolve(dataDirOf(undefined, env)));
   return endpoints.every((endpoint) => clientsOf(dev).includes(endpoint)) ? dev : null;
@@ -188,7 +189,7 @@ function requireEndpoint(text: string): void {
     const { protocol } = new URL(text);
     if (protocol === 'ws:' || protocol === 'wss:') return;
   } catch {
-    // Told below.
+    // The error is reported below.
   }
   const meant = text.replace(/^http/, 'ws').replace(/^(?!wss?:)/, 'ws://');
   const isLikely = /^wss?:\/\/[^/\s]+:\d+\/?$/.test(meant);

@@ -1,10 +1,10 @@
-/** Of `kv`, where they are not wanted as anything else. */
+/** The `kv` subcommands that also work without `kv`. */
 const short: ReadonlySet<string> = new Set(['get', 'set', 'swap', 'del', 'ls', 'watch']);
 
-/** What comes behind `set` where it means the type, and not a key. */
+/** After `skerry set`, these words select a subcommand of the set type instead of naming a key. */
 const ofSets: ReadonlySet<string> = new Set(['add', 'remove', 'has', 'values', 'help']);
 
-/** `skerry get KEY` is short for `skerry kv get KEY`, and so on. */
+/** Expands shortcuts: `skerry get KEY` becomes `skerry kv get KEY`, and so on. */
 export function expandShortcut(args: readonly string[]): readonly string[] {
   const [first = '', second] = args;
   if (first === 'help' && second !== undefined && second !== 'set' && short.has(second)) return ['kv', ...args];

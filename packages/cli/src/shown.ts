@@ -3,13 +3,13 @@ import type { ValueType } from '@skerry/protocol';
 import { jsonText } from './json.ts';
 import { jsonValue, visible } from './output.ts';
 
-/** A value of any type as commands print it. */
+/** A value of any type, in the form that commands print. */
 export type Shown =
   | Exclude<View<Uint8Array>, { readonly type: 'document' }>
   /** `read` loads Automerge. */
   | ({ readonly type: 'document'; readonly read: () => Promise<unknown> } & Pick<View, 'actual'>);
 
-/** What an entry of a listing or a change holds: a register stands in `value`, every other type in `view`. */
+/** Returns the value of a listing entry or a change. A register is in `value`, and every other type is in `view`. */
 export function shownOf({ value, view }: { readonly value: Uint8Array | null; readonly view?: Shown }): Shown | null {
   return view ?? (value === null ? null : { type: 'register', value });
 }
@@ -18,7 +18,10 @@ export function shownType({ type, actual }: Shown): ValueType {
   return actual?.type ?? type;
 }
 
-/** The shapes of the HTTP face, but for bytes that are not text (see `jsonValue`) and documents, which stand as what they say. */
+/**
+ * Converts a value to the JSON form of the HTTP API, with two exceptions: binary data (see `jsonValue`), and documents,
+ * which appear as their content.
+ */
 export async function shownJson(shown: Shown): Promise<object> {
   if (shown.actual !== undefined) return shown.actual;
   switch (shown.type) {
@@ -37,7 +40,7 @@ export async function shownJson(shown: Shown): Promise<object> {
   }
 }
 
-/** In one line, for people: not for the terminal as it is, see `visible`. */
+/** Formats a value as one line. Control characters are not escaped; use `visible` before printing it. */
 export async function shownText(shown: Shown): Promise<string> {
   switch (shown.type) {
     case 'register': {
@@ -57,7 +60,10 @@ export async function shownText(shown: Shown): Promise<string> {
   }
 }
 
-/** {@link shownText} with control characters made visible. A document that cannot be loaded says why: part of one is none. */
+/**
+ * {@link shownText} with control characters escaped. Returns the error message for a document that cannot be loaded,
+ * such as an incomplete one.
+ */
 export async function textOrWhyNot(shown: Shown): Promise<string> {
   try {
     return visible(await shownText(shown));
@@ -66,7 +72,7 @@ export async function textOrWhyNot(shown: Shown): Promise<string> {
   }
 }
 
-/** {@link shownJson}, or why a document cannot be loaded. */
+/** {@link shownJson}, or the error message for a document that cannot be loaded. */
 export async function jsonOrWhyNot(shown: Shown | null): Promise<object | null> {
   if (shown === null) return null;
   try {
@@ -76,7 +82,7 @@ export async function jsonOrWhyNot(shown: Shown | null): Promise<object | null> 
   }
 }
 
-/** Elements and values one per line, control characters made visible. */
+/** Formats elements or values one per line, with control characters escaped. */
 export function lines(values: readonly Uint8Array[]): string {
   return values.map((value) => `${visible(bareText(value))}\n`).join('');
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { cliTypes } from './types/registry.ts';
 
-/** What other stores call the commands for keys. */
+/** Command names from other key-value stores, and their Skerry equivalents. */
 const synonyms: Readonly<Record<string, string>> = {
   put: 'set',
   write: 'set',
@@ -17,7 +17,9 @@ const synonyms: Readonly<Record<string, string>> = {
   version: '--version',
 };
 
-/** The line that does what was probably meant, for a command line that commander refuses with `error`; empty: nobody knows. */
+/**
+ * Suggests a corrected command line for one that commander rejected with `error`. Returns '' if there is no suggestion.
+ */
 export function meantLine(command: Command, args: readonly string[], error: string): string {
   const line = meant(command, args, error);
   return line === null ? '' : `Try: skerry ${line}\n`;
@@ -39,7 +41,10 @@ function meant(command: Command, args: readonly string[], error: string): string
   return [...pathOf(command), ...words.map(quoted)].join(' ');
 }
 
-/** What tells or reads a key of another type than `command` is for; `detail` is what the node said. */
+/**
+ * After a `WRONG_TYPE` error, suggests the command that reads the key or shows its type. `detail` is the node's error
+ * detail.
+ */
 export function typeLine(command: Command, detail: string): string {
   const [key] = command.args;
   if (key === undefined) return '';
@@ -81,7 +86,7 @@ function pathOf(command: Command): string[] {
   return command.parent === null ? [] : [...pathOf(command.parent), command.name()];
 }
 
-/** As a shell takes it for one word. */
+/** Quotes a word for the shell, if necessary. */
 function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

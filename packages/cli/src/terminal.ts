@@ -1,57 +1,57 @@
 import { once, setMaxListeners } from 'node:events';
 import { exitCode } from './exit-code.ts';
 
-/** What a command may see and touch of the process it runs in; tests pass their own. */
+/** A command's access to its process: standard streams, environment and signals. Tests pass a fake. */
 export interface Terminal {
   /** Writes to standard output, exactly as given. */
   out(data: string | Uint8Array): void;
-  /** Resolves when there is room for more of it. */
+  /** Resolves when standard output has drained and can take more data. */
   outTaken(): Promise<void>;
-  /** Nobody reads it any more. */
+  /** True once the reader has closed standard output. */
   readonly outClosed: boolean;
   /** Writes to standard error, exactly as given. */
   err(text: string): void;
   /** Standard error is a terminal, so progress can be drawn there. */
   readonly errIsTty: boolean;
-  /** Standard input as it comes, until the user interrupts or `signal` is aborted: then reading it fails. */
+  /** Streams standard input. Reading fails once the user interrupts or `signal` is aborted. */
   input(signal?: AbortSignal): AsyncIterable<Uint8Array>;
-  /** Everything on standard input, to its end. */
+  /** Reads all of standard input. */
   readInput(): Promise<Uint8Array>;
-  /** Asks whoever sits at the terminal, and resolves to the line typed; null: nobody does. */
+  /** Prompts the user and resolves to the typed line, or to null if the terminal is not interactive. */
   ask(question: string): Promise<string | null>;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Aborted when the user interrupts (SIGINT, SIGTERM) or nobody reads the output any more. */
+  /** Aborted when the user interrupts (SIGINT, SIGTERM) or the reader closes standard output. */
   readonly interrupted: AbortSignal;
-  /** From now on it is aborted, too, when the terminal goes away (SIGHUP) or SIGQUIT comes, which end a process at once otherwise. */
+  /** Makes SIGHUP and SIGQUIT abort `interrupted` too, instead of killing the process immediately. */
   heedAllSignals(): void;
 }
 
 export function processTerminal(): Terminal {
   const abort = new AbortController();
-  // An import has many calls under way, and each listens.
+  // An import has many concurrent calls, and each adds a listener.
   setMaxListeners(0, abort.signal);
   const interrupt = (): void => {
     abort.abort();
   };
   process.on('SIGINT', interrupt);
   process.on('SIGTERM', interrupt);
-  // `skerry kv ls | head`: the reader is gone, which is no failure of ours.
+  // EPIPE, as in `skerry kv ls | head`, means that the reader has exited. That is not a failure.
   const { stdout, stderr } = process;
   let outClosed = false;
   stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') {
-      // A full disk behind `>`: what follows would be missing, too.
+      // For example, the output is redirected to a full disk. Exit, because all further output would be lost too.
       stderr.write(`skerry: cannot write standard output: ${error.message}\n`);
       process.exit(exitCode.failure);
     }
     outClosed = true;
     abort.abort();
   });
-  // There is nowhere left to say so, and the work goes on.
+  // An error on standard error cannot be reported anywhere, so ignore it and continue.
   stderr.on('error', () => {});
   const input: Terminal['input'] = (signal) => {
     const { stdin } = process;
-    // Nobody may type anything any more, and whoever waits for it would keep the process.
+    // Close standard input on abort, because a pending read would keep the process alive.
     for (const each of [abort.signal, signal]) each?.addEventListener('abort', () => stdin.destroy(), { once: true });
     return stdin;
   };
@@ -81,7 +81,7 @@ export function processTerminal(): Terminal {
       const lines = createInterface({ input: process.stdin, output: stderr });
       lines.on('SIGINT', interrupt);
       try {
-        // Ctrl-D is no answer.
+        // Treat Ctrl-D as an empty reply.
         const ended = once(lines, 'close').then(() => '');
         return await Promise.race([lines.question(question, { signal: abort.signal }), ended]);
       } finally {

@@ -49,7 +49,7 @@ export interface AccessRules {
   readonly bindings?: readonly Binding[];
 }
 
-/** The holder of a valid JWT. */
+/** The identity that a valid JWT establishes. */
 export interface Login {
   readonly issuer: string;
   readonly subject: string;
@@ -67,7 +67,7 @@ export interface Self {
   readonly login?: Login;
 }
 
-/** `path` is relative to the routes of access rules. */
+/** Calls the access API. `path` is relative to `/v1/access`. */
 export function callAccess<Body>(api: Api, context: CliContext, order: Order): Promise<Body> {
   return callApi(api, context, { ...order, path: `/v1/access${order.path === '' ? '' : `/${order.path}`}` });
 }

@@ -20,7 +20,7 @@ export function roleTable(roles: readonly Role[]): string {
   ]);
 }
 
-/** null: none. */
+/** Returns null if there is no limit. */
 function limitOf({ requestsPerSecond, bytesPerSecond }: Limit = {}): string | null {
   const parts = [
     ...(requestsPerSecond === undefined ? [] : [`${requestsPerSecond} requests/s`]),

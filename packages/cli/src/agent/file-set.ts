@@ -38,7 +38,7 @@ function problemOf(path: string, content: Uint8Array, files: FileSet): string | 
   return file === undefined ? null : `${JSON.stringify(file)} in its path is a file`;
 }
 
-/** Equal for equal paths and contents. */
+/** A digest of all paths and contents, independent of their order. */
 export function digestOf(files: FileSet): string {
   const hash = createHash('sha256');
   for (const [path, content] of [...files].toSorted(([a], [b]) => (a < b ? -1 : 1)))

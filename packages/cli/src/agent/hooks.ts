@@ -3,10 +3,10 @@ import type { Socket } from 'node:net';
 import { request } from '@skerry/sockets';
 
 export interface HookOptions {
-  /** The subject of the reason, such as `health check`. */
+  /** The hook's name in failure messages, such as `health check`. */
   readonly name: string;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Without it, only `signal` ends the command. */
+  /** If absent, only `signal` stops the command. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /** A command that succeeds may leave processes running, because a reload may restart the application. */
@@ -16,7 +16,7 @@ export interface HookOptions {
 /** The reason of a failure is part of the instance's report, whose size is limited. */
 const outputCharactersMax = 600;
 const outputLinesMax = 5;
-/** How long output is awaited after the shell exits. A process in the background can hold the pipes open for good. */
+/** How long to wait for output after the shell exits. A background process can hold the pipes open indefinitely. */
 const drainMs = 50;
 
 /** Runs a shell command in its own process group. Rejects with the reason unless it exits with 0. */
@@ -81,7 +81,7 @@ export function isUrl(probe: string): boolean {
   return /^https?:\/\//i.test(probe);
 }
 
-/** Requests a URL or runs a command, until `signal` aborts. Rejects with the reason of a miss. */
+/** Requests a URL or runs a command, until `signal` aborts. Rejects with the reason if the health check fails. */
 export async function probeHealth(
   probe: string,
   options: Required<Pick<HookOptions, 'env' | 'signal'>>,

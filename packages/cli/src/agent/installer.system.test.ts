@@ -35,7 +35,7 @@ class Host {
     });
   }
 
-  /** Ends the previous agent without any cleanup, and starts another. */
+  /** Stops the previous agent without any cleanup, and starts another. */
   async start(options: Partial<InstallerOptions> = {}, fileMode = 0o600): Promise<void> {
     this.#stop();
     const directory = await VersionedDirectory.open(this.dir, { prefix: options.prefix ?? 'shop/', fileMode });

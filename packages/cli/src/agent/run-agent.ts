@@ -46,7 +46,10 @@ class Agent {
   readonly #installer: Installer;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
-  /** The last problem of each kind since the status changed. Retries repeat a problem, and the log has it once. */
+  /**
+   * The last problem of each kind since the status was last healthy. It keeps retries from logging the same problem
+   * again.
+   */
   readonly #problems = new Map<InstanceProblem['kind'], InstanceProblem>();
 
   constructor(directory: VersionedDirectory, options: AgentOptions) {

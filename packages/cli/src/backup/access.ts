@@ -7,7 +7,10 @@ import type { BackupAccess } from './read.ts';
 /** A record can refer only to the kinds before its own. */
 const kinds: readonly BackupAccess['kind'][] = ['role', 'token', 'issuer', 'binding'];
 
-/** The saved records that the cluster lacks, in the order of restoring. Existing ones stay as they are, so a restore locks nobody out. */
+/**
+ * Returns the saved records that the cluster lacks, in restore order. Existing records are kept, so a restore locks
+ * nobody out.
+ */
 export async function missingAccess(
   saved: readonly BackupAccess[],
   api: Api,
@@ -38,7 +41,7 @@ export async function restoreAccess(saved: readonly BackupAccess[], api: Api, co
     await callAccess(api, context, { method: 'PUT', path: `${kind}s/${encodeURIComponent(id)}`, body: record });
 }
 
-/** By the plural of each kind. Issuers and bindings appear only if there are any. */
+/** Counts the records by the plural of their kind. Issuers and bindings appear only if there are any. */
 export function accessCounts(access: readonly BackupAccess[]): Record<string, number> {
   const counts = kinds.map((kind) => [`${kind}s`, access.filter((each) => each.kind === kind).length] as const);
   return Object.fromEntries(counts.filter(([name, count]) => count > 0 || name === 'roles' || name === 'tokens'));

@@ -4,13 +4,17 @@ import { isTypedError } from '../exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import type { BackupKey } from './read.ts';
 
-/** In one transaction, with a comparison for each: less than half of what one may have. */
+/**
+ * The limits of one batch, which is one transaction with a comparison per key. They are below half of a transaction's
+ * limits.
+ */
 const keysMax = 200;
 const bytesMax = 256 * 1_024;
 
 /**
- * Texts and bytes of one partition together, since a transaction writes them at once. Every other value is alone, and so are all with
- * `partitionCount` null: where others write, too, transactions of this size keep them waiting.
+ * Groups the registers of each partition into batches, which are written as one transaction. Every other type is a
+ * batch of one. If `partitionCount` is null, nothing is batched, because transactions of this size would delay other
+ * writers.
  */
 export async function* batchesOf(
   keys: AsyncIterable<BackupKey>,
@@ -34,7 +38,10 @@ export async function* batchesOf(
   for (const batch of open.values()) yield batch.keys;
 }
 
-/** False: one of them is there, nothing was written, and each key has to be looked at alone. */
+/**
+ * Creates all keys in one transaction. Returns false if one exists: nothing was written, and each key must be handled
+ * separately.
+ */
 export async function writeTogether(db: Database, keys: readonly BackupKey[], call: ApplyOptions): Promise<boolean> {
   const values = keys.flatMap(({ key, stored }) =>
     stored.type === 'register' ? [{ key, value: stored.value, flags: stored.flags }] : [],
@@ -42,7 +49,7 @@ export async function writeTogether(db: Database, keys: readonly BackupKey[], ca
   try {
     return (await db.createTogether(values, call)).valid;
   } catch (error) {
-    // One that has another type by now, say, refuses all.
+    // One key can fail the whole transaction, for example if it now has another type.
     if (isTypedError(error) && error.definite) return false;
     throw error;
   }

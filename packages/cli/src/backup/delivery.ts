@@ -31,7 +31,7 @@ interface Target extends Session {
 const finalizeMsMax = 5_000;
 const finalizePollMs = 100;
 
-/** The part that concerns only keys with this prefix. */
+/** Selects the records and schemas that concern only keys with this prefix. */
 export function deliveryUnder({ applyRecords, schemas }: SavedDelivery, prefix: string): SavedDelivery {
   return {
     applyRecords: applyRecords.filter((record) => record.prefix.startsWith(prefix)),
@@ -79,7 +79,7 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
   return restored;
 }
 
-/** False if the prefix has a record. */
+/** Returns false if the prefix already has a record. */
 async function addApplyRecord({ prefix, value }: BackupApplyRecord, { db, call }: Target): Promise<boolean> {
   const key = recordKey('apply', prefix);
   // Reading first needs no right to write, and gets a clear error from a node of an earlier release.
@@ -90,7 +90,7 @@ async function addApplyRecord({ prefix, value }: BackupApplyRecord, { db, call }
   return valid;
 }
 
-/** False if a schema has this name. */
+/** Returns false if a schema with this name already exists. */
 async function addSchema({ name, record }: BackupSchema, { schemaApi, terminal }: Target): Promise<boolean> {
   const present = await schemaApi.get(name).catch((error: unknown) => {
     if (error instanceof ApiError && error.problem.code === 'NOT_FOUND') return null;
@@ -122,7 +122,7 @@ export async function hasSchemas(schemaApi: SchemaApi): Promise<boolean> {
   }
 }
 
-/** Only the kinds that occur, such as `2 schemas`. */
+/** Formats the nonzero counts, such as `2 schemas`. */
 export function deliveryTexts({ schemas, applyRecords }: Omit<RestoredDelivery, 'failed'>): string[] {
   return [
     ...(schemas === 0 ? [] : [countOf(schemas, 'schema')]),

@@ -16,7 +16,10 @@ export function backupInput(file: string, terminal: Terminal): BackupInput {
   return { name: file, bytes: () => createReadStream(file, { highWaterMark: chunkBytes }) };
 }
 
-/** The same for several passes. The first pass copies a pipe to a temporary file, and must read it to its end. */
+/**
+ * Like {@link backupInput}, but readable several times. The first pass copies a pipe to a temporary file, and must read
+ * all of it.
+ */
 export async function rereadableInput(
   file: string,
   terminal: Terminal,
@@ -29,7 +32,7 @@ export async function rereadableInput(
     throw cannotWrite(`a temporary copy of the backup in ${tmpdir()} (TMPDIR)`, error);
   };
   const copy = await open(path, 'wx+', 0o600).catch(fail);
-  // It holds secrets, so it must vanish however this process ends.
+  // The copy holds secrets, so it must disappear no matter how this process exits.
   await unlink(path);
   let isCopied = false;
   async function* bytes(): AsyncGenerator<Uint8Array, void, undefined> {

@@ -5,8 +5,9 @@ import { visible } from '../output.ts';
 import { assignCommand, type LockAssignment } from '../regions/lock-rules.ts';
 
 /**
- * Sets the saved rules of the prefixes that have none, and returns how many. It never changes a rule, because the prefix may have been
- * moved for a reason. For each rule that it leaves out, such as that of a region that is not added yet, it prints the command.
+ * Restores the saved lock-region rules of the prefixes that have none, and returns how many. It never changes a rule,
+ * because the prefix may have been moved for a reason. For each skipped rule, such as one whose region is not added
+ * yet, it prints the command that sets it.
  */
 export async function restoreLockRegions(
   saved: readonly LockAssignment[],

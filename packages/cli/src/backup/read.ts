@@ -6,7 +6,7 @@ import { decompressed } from '../files/decompress.ts';
 import { storedRegister, type Stored } from '../files/records.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
 
-/** What a backup says of itself. */
+/** The header line of a backup. */
 export interface BackupHead {
   readonly cluster: string;
   readonly region: string;
@@ -15,19 +15,22 @@ export interface BackupHead {
   readonly timeMs: number;
   /** It includes roles and token hashes. */
   readonly access?: boolean;
-  /** Of a part, as each node of a large region gives one: it has these partitions `of` so many. */
+  /**
+   * Set in a multi-part backup, where each node supplies one part: this part's partitions. `of` is the total number of
+   * partitions.
+   */
   readonly partitions?: readonly number[];
   readonly of?: number;
 }
 
-/** A key as it was. */
+/** A key and its value at the time of the backup. */
 export interface BackupKey {
   readonly key: string;
   readonly stored: Stored;
   readonly version: string;
-  /** It hung on this lease of its holder. */
+  /** The lease that the key was attached to, if any. */
   readonly lease: string | null;
-  /** Of its line. */
+  /** The size of the key's line in the backup. */
   readonly bytes: number;
 }
 
@@ -51,7 +54,7 @@ export interface BackupApplyRecord {
   readonly value: Uint8Array;
 }
 
-/** The bytes of a backup, and what to call it in messages. */
+/** The bytes of a backup, and its name for messages. */
 export interface BackupInput {
   readonly name: string;
   readonly bytes: () => AsyncIterable<Uint8Array>;
@@ -68,22 +71,25 @@ export type BackupItem =
 
 type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string };
 
-/** What this program reads: whole backups, and those of several parts. */
+/** The supported format versions: single-part and multi-part backups. */
 const formats: readonly unknown[] = [1, 2];
 const partitionsMax = 65_536;
 const lineFeed = 10;
-/** Longer than any value, as base64 and with quotes: what has no line ends is no backup, and must not fill the memory. */
+/**
+ * Longer than any quoted base64 value. It keeps a file without newlines, which is not a backup, from filling memory.
+ */
 const lineBytesMax = 64 * 1_024 * 1_024;
 
 /**
- * Reads a backup, compressed or not, and compares the sums on the way: what comes before a wrong one has been handed out already,
- * so whoever changes something by it reads it through before. Throws {@link CliError} with the lines that are damaged.
+ * Reads a backup, compressed or not, and verifies its checksums along the way. Items are yielded before the checksum
+ * that covers them, so a caller must read the entire backup once before it changes anything. Throws {@link CliError}
+ * with the range of corrupt lines.
  */
 export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem, void, undefined> {
   const path = input.name;
   let hash = createHash('sha256');
   let number = 0;
-  /** Up to this line all is as it was written. */
+  /** The last line that a checksum has verified. */
   let sound = 0;
   let isOpen = false;
   const parts = new Parts();
@@ -151,13 +157,13 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
   }
 }
 
-/** The heads that were read: together they name each partition. */
+/** Tracks the part headers read so far. Together they must cover every partition. */
 class Parts {
   #first: BackupHead | null = null;
-  /** A whole backup has none. */
+  /** The partitions that no part has covered yet. Empty for a complete backup. */
   missing: readonly number[] = [];
 
-  /** False: it is no part of the same backup. */
+  /** Returns false if the part does not belong to the same backup, or repeats a partition. */
   add(head: BackupHead): boolean {
     const { cluster, region, prefix, partitions = [], of = 0 } = head;
     if (this.#first === null) {
@@ -199,7 +205,7 @@ function registerOf({ value, encoding, flags }: Pick<KeyLine, 'value' | 'encodin
   return value === null ? null : storedRegister(Buffer.from(value, encoding ?? 'utf8'), flags);
 }
 
-/** Of fields that are not here nothing is kept: they say how a value came about. */
+/** Decoders by field kind. Fields of other kinds are dropped, because they only describe how a value came about. */
 const readers: Readonly<Record<string, (value: never, encoding: 'base64' | 'utf8') => unknown>> = {
   bytes: (value: string, encoding) => Buffer.from(value, encoding),
   byteStrings: (values: readonly string[], encoding) => values.map((value) => Buffer.from(value, encoding)),
@@ -207,7 +213,7 @@ const readers: Readonly<Record<string, (value: never, encoding: 'base64' | 'utf8
   boolean: (value: boolean) => value,
 };
 
-/** null: it is of a type that this skerry does not know. */
+/** Returns null for a type that this version does not know. */
 function storedOf(view: HttpView): Stored | null {
   if (view.type === 'document')
     return { type: view.type, changes: Buffer.concat(view.chunks.map((chunk) => Buffer.from(chunk, 'base64'))) };
@@ -220,7 +226,7 @@ function storedOf(view: HttpView): Stored | null {
   return { type: view.type, ...Object.fromEntries(fields) } as Stored;
 }
 
-/** With their ends. */
+/** Yields each line, including its newline. */
 async function* linesOf({ name, bytes: open }: BackupInput): AsyncGenerator<Buffer, void, undefined> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of decompressed(open())) {

@@ -10,7 +10,7 @@ import { restore, type Restored, type RestoreMode } from './restore.ts';
 
 const counter = { key: 'k', value: null, view: { type: 'counter', total: '3' }, version: '1' };
 
-/** Restores a whole backup of these lines. */
+/** Restores a complete backup that consists of these lines. */
 async function restored(
   lines: readonly object[],
   {
@@ -39,7 +39,7 @@ async function restored(
   );
 }
 
-/** `happens` once it was looked for the key, before anything is written. */
+/** Runs `happens` after the restore has read the key, and before it writes anything. */
 function meanwhile(db: MemoryDatabase, happens: () => void): void {
   const read = db.read.bind(db);
   db.read = async (...call) => {

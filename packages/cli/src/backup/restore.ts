@@ -14,17 +14,18 @@ import { readBackup, type BackupInput, type BackupKey } from './read.ts';
 import { explainViolation, requireValid } from './violations.ts';
 
 /**
- * - merge: what is not there comes back; what is there stays, be it newer or older.
- * - rewind: every key below the prefix is as it was, and others below it go. New writes, so it is so in all regions.
+ * - `merge`: restores missing keys, and keeps existing keys, whether they are newer or older.
+ * - `rewind`: resets every key under the prefix to its saved value, and deletes the other keys there. These are new
+ *   writes, so they replicate to all regions.
  */
 export type RestoreMode = 'merge' | 'rewind';
 
 export interface RestoreOptions {
   readonly mode: RestoreMode;
   readonly prefix: string;
-  /** The region is empty, so nobody is delayed by many writes at once. */
+  /** The region is empty, so large batches delay no other writer. */
   readonly isNew: boolean;
-  /** How many the backup has of them. */
+  /** The number of keys under the prefix in the backup. */
   readonly keys: number;
   readonly call: ApplyOptions;
   /** The cluster has schemas, so the values are validated before the first write. Default: false. */
@@ -33,22 +34,28 @@ export interface RestoreOptions {
 
 export interface Restored {
   written: number;
-  /** There already; of a rewind, as they were. */
+  /** Keys that already existed or, in a rewind, were unchanged. */
   kept: number;
-  /** Of locks and others that hang on a lease: of their holders alone. */
+  /** Skipped keys, such as locks and keys attached to a lease, which only their owners may write. */
   held: number;
-  /** Not in the backup. */
+  /** Keys that a rewind deleted because they are not in the backup. */
   deleted: number;
 }
 
-/** What is begun when the user interrupts has so long to end: half a set would be taken for a whole one by the next merge. */
+/**
+ * After an interrupt, writes in progress get this long to finish. The next merge would mistake a partly restored set
+ * for a complete one.
+ */
 const graceMs = 5_000;
-/** Keys under way at a time, and their bytes. */
+/** The limits on keys in flight and on their total size. */
 const keysMax = 256;
 const bytesMax = 16 * 1_024 * 1_024;
 const pageLimit = 1_000;
 
-/** The caller has read the backup through before: nothing is changed by half of one. */
+/**
+ * Restores the keys of a backup. The caller must have verified the entire backup first, so that a truncated one changes
+ * nothing.
+ */
 export async function restore(
   input: BackupInput,
   { db, terminal }: { readonly db: Database; readonly terminal: Terminal },
@@ -111,12 +118,15 @@ function fateOf(
   return isKept ? 'kept' : 'written';
 }
 
-/** Of many keys together more than they are: so fewer are under way. */
+/**
+ * The size that a batch counts for. A multi-key batch counts for more than its real size, so that at most 16 are in
+ * flight.
+ */
 function bytesOf(batch: readonly BackupKey[]): number {
   return batch.length > 1 ? bytesMax / 16 : (batch[0]?.bytes ?? 0);
 }
 
-/** Keys that are there, with their versions: so each need not be looked for, and what has not changed is not written again. */
+/** Lists the existing keys with their versions. This avoids a read per key, and avoids rewriting unchanged values. */
 async function versionsBelow(
   db: Database,
   { prefix, call, spinner }: { readonly prefix: string; readonly call: ApplyOptions; readonly spinner: Spinner },
@@ -137,10 +147,10 @@ async function* keysOf(input: BackupInput, prefix: string): AsyncGenerator<Backu
     if (item.kind === 'key' && item.key.key.startsWith(prefix)) yield item.key;
 }
 
-/** Aborted so long after `signal`. */
+/** Returns a signal that aborts `ms` after `signal` does. */
 function abortedAfter(signal: AbortSignal, ms: number): AbortSignal {
   const late = new AbortController();
-  // Of each call that is under way.
+  // Each call in flight adds a listener.
   setMaxListeners(0, late.signal);
   const wait = (): void => void setTimeout(() => late.abort(signal.reason), ms).unref();
   signal.addEventListener('abort', wait, { once: true });
@@ -149,7 +159,7 @@ function abortedAfter(signal: AbortSignal, ms: number): AbortSignal {
 
 type Context = Parameters<typeof applyStored>[2];
 
-/** False: it is there already, of whatever type. */
+/** Creates a key if it is missing. Returns false if it exists, with any type. */
 async function addMissing(db: Database, record: StoredKey, context: Context): Promise<boolean> {
   const { key, stored } = record;
   try {
@@ -176,13 +186,16 @@ async function addMissing(db: Database, record: StoredKey, context: Context): Pr
       );
     return true;
   } catch (error) {
-    // Also where somebody has made it just now: that is newer.
+    // This includes a key that another client has just created, which is newer than the backup.
     if (isWrongType(error)) return false;
     throw error;
   }
 }
 
-/** False: somebody, another restoration perhaps, has made it since it was looked for. Both together would be too much. */
+/**
+ * Creates a counter. If another client, such as a second restore, created it since the check, undoes the increment and
+ * returns false. Otherwise the two totals would add up.
+ */
 async function addCounter(db: Database, { key, stored }: StoredKey, call: ApplyOptions): Promise<boolean> {
   const type = await cliType(stored.type as 'counter');
   let total = 0n;
@@ -208,14 +221,14 @@ async function putBack(db: Database, record: StoredKey, context: Context): Promi
     await apply();
   } catch (error) {
     if (!isWrongType(error)) throw error;
-    // It has become a key of another type since.
+    // The key has changed its type since the backup.
     await db.delete(record.key, context.call);
     await apply();
   }
   return true;
 }
 
-/** But for locks and the like, which are of their holders. */
+/** Deletes the keys, except for locks and similar keys, which only their owners may write. */
 async function deleteAll(
   db: Database,
   keys: Iterable<string>,

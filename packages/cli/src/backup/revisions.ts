@@ -3,7 +3,10 @@ import type { Session } from '../command.ts';
 import { visible } from '../output.ts';
 import { askOwnRegion } from '../regions/own-region.ts';
 
-/** Has an empty region skip the revisions of the backup's region, from which etcd and Consul clients would otherwise resume. */
+/**
+ * Makes an empty region skip the revisions of the backup's region, from which etcd and Consul clients would otherwise
+ * resume.
+ */
 export async function skipEarlierRevisions(
   { db, terminal }: Session,
   savedAtMs: number,

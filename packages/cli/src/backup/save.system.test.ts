@@ -7,7 +7,7 @@ import type { Database } from '../database.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { backupPieces, nextPart } from './save.ts';
 
-/** `voters`: of each partition. */
+/** `voters` lists the voters of each partition. */
 function status(voters: readonly string[][], peers = ['n2', 'n3', 'n4']): NodeStatus {
   const partitions = voters.map((names, partition) => ({
     partition,
@@ -36,7 +36,7 @@ it('asks nobody who cannot be reached, and says what nobody has', () => {
   expect(() => nextPart(status(all, ['n3']), new Set([0]))).toThrow('no replica of partition 1 is reachable');
 });
 
-/** The parts that a backup asks nodes of version 0.2 for, which respond with these statuses in turn. */
+/** Returns the parts that a backup requests from nodes of version 0.2, which respond with `statuses` in order. */
 async function askedOf(statuses: readonly number[], voters: readonly string[][][]): Promise<string[]> {
   const asked: string[] = [];
   const server = createServer(({ url = '', headers }, response) => {

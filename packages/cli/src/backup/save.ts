@@ -11,31 +11,32 @@ interface What {
   readonly withAccess?: boolean;
 }
 
-/** Partitions that one node has. */
+/** The partitions that one node supplies. */
 interface Part {
   readonly node: NodeId;
   readonly partitions: readonly number[];
 }
 
 interface Source extends Part {
-  /** At which the node was verified. */
+  /** The admin URL at which the node's identity was verified. */
   readonly url: string;
-  /** Of the snapshot that the node keeps for this backup; null: it keeps none. */
+  /** The ID of the snapshot that the node keeps for this backup, or null if it keeps none. */
   id: string | null;
 }
 
-/** So long a partition may be on its way from one node to another, or its node be thought to be there. */
+/** How long to retry. A partition may be moving between nodes, or a failed node may still be considered up. */
 const patienceMs = 5_000;
 const pauseMs = 250;
 /** A node releases a snapshot after a minute of silence, and reading an earlier part may take longer. */
 const renewEveryMs = 15_000;
 const releaseTimeoutMs = 1_000;
-/** Who may not ask, and who asks a node that knows no backups. */
+/** HTTP statuses that are not retried: the caller is not authorized, or the node does not support backups. */
 const finalStatuses: readonly number[] = [401, 403, 404];
 
 /**
- * A backup from the connected node. If that hosts only some partitions, other nodes supply the rest, each as a part of its own, and all
- * at one consistent cut. Until the first byte, a refusal restarts it: a partition may just have moved, or its node just have started.
+ * Streams a backup from the connected node. If that node hosts only some partitions, other nodes supply the rest as
+ * separate parts, all at one consistent cut. Until the first byte, a failure restarts the backup, because a partition
+ * may have just moved or its node may have just started.
  */
 export async function* backupPieces(
   session: Session,
@@ -61,7 +62,7 @@ export async function* backupPieces(
 async function* attempt(session: Session, what: What, asking: Asking): AsyncGenerator<Uint8Array, void, undefined> {
   const sources = await findSources(session, asking);
   const count = sources.reduce((sum, { partitions }) => sum + partitions.length, 0);
-  // A snapshot that is lost fails its read, and one that is not released expires.
+  // Errors are ignored: a lost snapshot fails its read later, and an unreleased snapshot expires.
   const tellAll = (step: string, signal: AbortSignal): Promise<unknown> =>
     Promise.allSettled(
       sources.flatMap((one) => (one.id === null ? [] : takeStep(one, { step }, { ...asking, signal }))),
@@ -103,7 +104,10 @@ async function findSources({ db }: Session, asking: Asking): Promise<Source[]> {
   return sources;
 }
 
-/** Every node finishes one step before any begins the next. null: a node is of version 0.2, which has no such steps. */
+/**
+ * Agrees on a consistent cut. Every node finishes one step before any begins the next. Returns null if a node runs
+ * version 0.2, which lacks these steps.
+ */
 async function agreeOnCut(sources: readonly Source[], count: number, asking: Asking): Promise<CutPoint[] | null> {
   for (const source of sources) {
     const order = { step: 'record', partitions: source.partitions };
@@ -130,7 +134,10 @@ async function takeStep<Body>(source: Source, order: object, asking: Asking): Pr
   return (await (await sendStep(source, order, asking)).json()) as Body;
 }
 
-/** Of the partitions that are not saved yet: those of the node that answers, else of the one that has most of them and can be reached. */
+/**
+ * Chooses the next part among the unsaved partitions: those of the connected node, or else those of the reachable node
+ * that hosts the most.
+ */
 export function nextPart({ node: first, partitions, peers }: NodeStatus, saved: ReadonlySet<number>): Part {
   const left = partitions.filter(({ partition }) => !saved.has(partition));
   const holders = left.map(({ role, voters }) =>
@@ -142,7 +149,7 @@ export function nextPart({ node: first, partitions, peers }: NodeStatus, saved: 
   return { node, partitions: left.filter((_, i) => holders[i]?.includes(node)).map(({ partition }) => partition) };
 }
 
-/** Who is named most often. */
+/** Returns the node that occurs most often. */
 function busiest(holders: readonly (readonly NodeId[])[]): NodeId {
   const counts = new Map<NodeId, number>();
   for (const node of holders.flat()) counts.set(node, (counts.get(node) ?? 0) + 1);

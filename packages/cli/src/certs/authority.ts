@@ -11,22 +11,22 @@ export interface Issued {
 }
 
 export interface Order {
-  /** For people. */
+  /** The subject's common name. */
   readonly name: string;
-  /** Names and addresses by which it is reached; none for one that only calls. */
+  /** The host names and IP addresses of a server. Empty for a client. */
   readonly hosts: readonly string[];
-  /** Says which node it is; null: none. */
+  /** The URI that identifies a node, or null for a client. */
   readonly uri: string | null;
   readonly days: number;
 }
 
-/** P-256 with SHA-256: every version of Node, every browser and NATS take it. */
+/** P-256 with SHA-256, which every version of Node, every browser and NATS accept. */
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const dayMs = 24 * 3_600_000;
-/** Clocks of machines differ. */
+/** Certificates are backdated by this much, to tolerate clock skew. */
 const earlierMs = 3_600_000;
 
-/** An authority of its own, which signs what follows. */
+/** Creates a self-signed certificate authority (CA). */
 export async function makeAuthority(name: string, days: number): Promise<Issued> {
   const { BasicConstraintsExtension, KeyUsageFlags, KeyUsagesExtension, SubjectKeyIdentifierExtension, create } =
     await library();
@@ -46,7 +46,10 @@ export async function makeAuthority(name: string, days: number): Promise<Issued>
   return { cert: `${certificate.toString('pem')}\n`, key: pemOf(keys.privateKey) };
 }
 
-/** Signed by `authority`, for a server that also calls others, or for a caller. */
+/**
+ * Issues a certificate signed by the CA `authority`: for server and client use if it has hosts or a URI, and otherwise
+ * for client use only.
+ */
 export async function issue(authority: Issued, { name, hosts, uri, days }: Order): Promise<Issued> {
   const x509 = await library();
   const signer = new x509.X509Certificate(authority.cert);
@@ -75,14 +78,14 @@ export async function issue(authority: Issued, { name, hosts, uri, days }: Order
   return { cert: `${certificate.toString('pem')}\n`, key: pemOf(keys.privateKey) };
 }
 
-/** When the authority ends; whatever it signs is worth nothing from then on. */
+/** The certificate's expiry time. Once a CA expires, all certificates that it signed are invalid too. */
 export function endOf({ cert }: Issued): number {
   return Date.parse(new X509Certificate(cert).validTo);
 }
 
-/** It takes 0.3 s to load. */
+/** Loads the X.509 library on demand, because that takes 0.3 s. */
 async function library(): Promise<typeof X509 & { create: typeof X509CertificateGenerator.create }> {
-  // What the library is made with asks for it.
+  // A dependency of the library requires this polyfill.
   await import('reflect-metadata');
   const x509 = await import('@peculiar/x509');
   return { ...x509, create: (options) => x509.X509CertificateGenerator.create(options) };
@@ -95,7 +98,7 @@ function common(days: number): {
   signingAlgorithm: typeof algorithm;
 } {
   const nowMs = Date.now();
-  // Positive, as RFC 5280, section 4.1.2.2, has it.
+  // The serial number must be positive (RFC 5280, section 4.1.2.2).
   const serialNumber = `01${randomBytes(15).toString('hex')}`;
   return {
     serialNumber,

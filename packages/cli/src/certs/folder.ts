@@ -19,20 +19,20 @@ export interface NodeOrder extends NodeName {
 export interface CertificateOrder {
   readonly folder: string;
   readonly nodes: readonly NodeOrder[];
-  /** Names of programs and people that call. */
+  /** The names of the applications and users that need client certificates. */
   readonly clients: readonly string[];
   readonly days: number;
 }
 
-/** Longer than anything that is signed: whoever replaces it must do so everywhere. */
+/** The CA outlives everything that it signs, because replacing it means updating every node and client. */
 const authorityDays = 3_650;
 
-/** Names of this machine itself. */
+/** The host names and addresses of the local machine. */
 export const loopback: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 
 /**
- * Makes what a small installation needs, and returns what it made. An authority that is there signs; a certificate that is there is
- * replaced by a new one for as long again, which running nodes take up by themselves.
+ * Creates the certificates for a small installation, and returns their paths. An existing CA is reused. An existing
+ * certificate is replaced with a new one, which running nodes reload automatically.
  */
 export async function makeCertificates({
   folder,
@@ -87,7 +87,7 @@ function readAuthority(files: Omit<CertificateFiles, 'ca'>): Issued {
   return { cert: signer.toString(), key };
 }
 
-/** Each file as a whole: a node that reads it at this moment has the old one or the new one. */
+/** Replaces each file atomically, so that a node reads either the old or the new version. */
 function write(files: Omit<CertificateFiles, 'ca'>, { cert, key }: Issued): void {
   writeWhole(files.key, key, 0o600);
   writeWhole(files.cert, cert, 0o644);

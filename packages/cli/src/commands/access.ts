@@ -138,7 +138,7 @@ function createTokenCommand(context: CliContext): Command {
         path: 'tokens',
         body: { name, roles: flags.role, endMs },
       });
-      // Nothing else on standard output, so that a script can take it from there.
+      // Print only the token to standard output, so that a script can capture it.
       context.terminal.out(settings.output === 'json' ? formatJson(made) : `${made.token}\n`);
       return exitCode.valid;
     },

@@ -82,7 +82,7 @@ Pending quorum-less writes are not included; use skerry kv export --local to sav
     const target = isPiped ? terminalOutput(terminal) : await fileOutput(file, flags.overwrite === true);
     const bytes = (): AsyncIterable<Uint8Array> =>
       written(backupPieces(session, flags, context.credentials), target, terminal);
-    // Verified on the way, because the output may be a pipe.
+    // Verify the backup while writing it, because the output may be a pipe that cannot be read back.
     const { head, ...counts } = await look({ name: 'the backup', bytes }, terminal)
       .then(async (contents) => {
         await target.end();
@@ -97,7 +97,7 @@ Pending quorum-less writes are not included; use skerry kv export --local to sav
   });
 }
 
-/** Writes the pieces and passes them on. */
+/** Writes each chunk to `target` and then yields it. */
 async function* written(
   pieces: AsyncIterable<Uint8Array>,
   target: Output,
@@ -123,7 +123,7 @@ interface Counts extends SavedDelivery {
   readonly lockRules: readonly LockAssignment[];
 }
 
-/** Reads it through: all sums are right, or it throws. */
+/** Reads the entire backup and summarizes its contents. Throws if a checksum does not match. */
 async function look(
   input: BackupInput,
   terminal: Terminal,
@@ -309,7 +309,10 @@ function modeOf({ mode, as }: RestoreFlags): RestoreMode {
   return mode ?? 'merge';
 }
 
-/** Restored values are new writes: in a region that joins others, older ones would win over what these have. */
+/**
+ * Requires an empty region without links. Restored values are new writes, so they would overwrite the newer values of
+ * linked regions.
+ */
 async function requireNew(session: Session): Promise<void> {
   const { db, terminal } = session;
   const signal = terminal.interrupted;
@@ -329,7 +332,7 @@ async function isEmpty({ db, terminal }: Session, call: Pick<ApplyOptions, 'bloc
   return entries.length === 0 && !timeout;
 }
 
-/** Of another one the keys may have the same names. */
+/** Refuses a backup of another cluster, whose keys may have the same names. */
 function requireSameCluster({ db }: Session, file: string, { cluster }: BackupHead): void {
   const here = db.cluster();
   if (here !== null && here !== cluster)

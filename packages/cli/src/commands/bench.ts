@@ -6,10 +6,13 @@ import { onRun, type CliContext } from '../command.ts';
 import { CliError } from '../exit-code.ts';
 import { visible } from '../output.ts';
 
-/** Behind every npm script of the repository; this file is in `packages/cli/src/commands` or `packages/cli/dist/commands`. */
+/**
+ * The script that runs every npm script of the repository. This file is in `packages/cli/src/commands` or
+ * `packages/cli/dist/commands`.
+ */
 const runner = fileURLToPath(new URL('../../../../infra/run.mjs', import.meta.url));
 
-/** The same as `npm run bench --`: all flags but its own help are those of the benchmarks. */
+/** Equivalent to `npm run bench --`. All flags except `--help` are passed to the benchmark runner. */
 export function benchCommand(context: CliContext, program: string = runner): Command {
   const command = new Command('bench')
     .argument('[flags...]', 'flags to pass to the benchmark runner')

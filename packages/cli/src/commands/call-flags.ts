@@ -6,7 +6,7 @@ import type { ConnectionFlags } from '../settings.ts';
 
 export type CallFlags = ConnectionFlags & DeadlineFlags;
 
-/** `--local` and `--no-consistent` say the same. */
+/** `--local` and `--no-consistent` are synonyms. */
 export interface LocalFlags {
   readonly local?: boolean;
   readonly consistent?: boolean;
@@ -93,10 +93,13 @@ function requireLocal(given: boolean, flag: string, flags: LocalFlags): void {
   if (given && !isLocal(flags)) throw new CliError(`${flag} requires --local; a consistent call always uses a quorum`);
 }
 
-/** No node takes a value of this size, whatever its settings: the wrong file must not fill the memory before one says so. */
+/**
+ * No node accepts a value this large, whatever its settings. The limit keeps a wrong file from filling memory before a
+ * node can reject it.
+ */
 const inputBytesMax = 256 * 1_024 * 1_024;
 
-/** An argument's bytes; `-` stands for standard input. */
+/** Returns an argument's bytes, or standard input for `-`. */
 export async function bytesOf(argument: string, { terminal }: Pick<Session, 'terminal'>): Promise<Uint8Array> {
   if (argument !== '-') return Buffer.from(argument);
   const bytes = await readAtMost(terminal.input(), inputBytesMax);
@@ -105,7 +108,7 @@ export async function bytesOf(argument: string, { terminal }: Pick<Session, 'ter
   return bytes;
 }
 
-/** null: there is more than `bytesMax`, and the rest was not read. */
+/** Reads all of `input`. Returns null, without reading the rest, if it exceeds `bytesMax`. */
 export async function readAtMost(input: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array | null> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;

@@ -21,7 +21,7 @@ interface ChaosFlags {
   readonly wait: boolean;
 }
 
-/** What was done, in a word. */
+/** The past tense of each action, for the output. */
 const done: Readonly<Record<NodeAction, string>> = {
   kill: 'killed',
   restart: 'restarted',
@@ -30,7 +30,7 @@ const done: Readonly<Record<NodeAction, string>> = {
   resume: 'resumed',
 };
 
-/** After these the nodes are to work again. */
+/** After these actions, the command waits for the nodes to recover. */
 const reviving: ReadonlySet<NodeAction> = new Set<NodeAction>(['restart', 'rebuild', 'resume']);
 const settledTimeoutMs = 60_000;
 
@@ -189,7 +189,7 @@ async function withRegion(
   }
 }
 
-/** Prints what was done to whom; in JSON one document for each. */
+/** Returns a function that prints an action and its targets. With JSON output, each call prints one document. */
 function reportOf(flags: ChaosFlags, { terminal }: CliContext): (what: string, names: readonly string[]) => void {
   const output = resolveOutput(flags, terminal.env);
   return (what, names) => {
@@ -202,11 +202,11 @@ function reportOf(flags: ChaosFlags, { terminal }: CliContext): (what: string, n
 interface Waiting {
   readonly flags: ChaosFlags;
   readonly context: CliContext;
-  /** What is to be said when it is over. */
+  /** Prints the result once the wait is over. */
   readonly then: () => void;
 }
 
-/** Ends when these nodes work again. */
+/** Waits until these nodes have recovered, unless `--no-wait` is set. */
 async function waitFor(names: readonly string[], { flags, context, then }: Waiting): Promise<ExitCode> {
   const { terminal } = context;
   if (!flags.wait) {
@@ -227,7 +227,7 @@ async function waitFor(names: readonly string[], { flags, context, then }: Waiti
   return exitCode.timeout;
 }
 
-/** Those that run, of both regions, or both nodes; null: of all. */
+/** Returns the running nodes that `pair` names, directly or by region. If `pair` is null, returns all running nodes. */
 function nodesOf(state: DevState, pair: readonly [string, string] | null): string[] {
   return state.regions.flatMap((region) =>
     region.nodes
@@ -296,7 +296,7 @@ interface CutOrder {
   readonly credentials: Credentials | undefined;
 }
 
-/** Each side refuses the other; a side that is not running has no connection to cut. */
+/** Cuts or heals a link by making each side reject or accept the other. Nodes that are not running are skipped. */
 async function setCut(state: DevState, { pair: [a, b], cut, credentials }: CutOrder): Promise<void> {
   const [isRegion, isOther] = [a, b].map((name) => state.regions.some((region) => region.name === name));
   if (isRegion !== isOther) throw new CliError('specify two nodes or two regions');
@@ -307,7 +307,7 @@ async function setCut(state: DevState, { pair: [a, b], cut, credentials }: CutOr
   await Promise.all(orders.map(({ node, from }) => postChaos(node, cut ? 'cut' : 'heal', { body: from, credentials })));
 }
 
-/** A node and whom it is to refuse. */
+/** One side of a cut: a node, and the peers or regions that it must reject. */
 interface Side {
   readonly node: DevNodeState;
   readonly from: object;

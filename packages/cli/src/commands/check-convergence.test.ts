@@ -129,7 +129,7 @@ describe('check convergence', () => {
       return status.call(node('region-2-1'));
     };
     expect(await check()).toMatchObject({ code: 0 });
-    // One that was accepted while keys were compared counts as well.
+    // A write that was accepted during the comparison counts as well.
     let later = 0;
     node('region-2-1').status = () => {
       node('region-2-1').pendingCount = later++ % 2 === 0 ? 0 : 1;

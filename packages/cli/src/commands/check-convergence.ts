@@ -107,7 +107,7 @@ async function printVerdict({ terminal }: Session, verdict: Verdict): Promise<vo
 
 type NodeView = DifferingKey['views'][number];
 
-/** Nodes that have the same. */
+/** Groups the nodes that have the same entry. */
 function groupsOf(views: readonly NodeView[]): NodeView[][] {
   const groups: NodeView[][] = [];
   for (const view of views) {

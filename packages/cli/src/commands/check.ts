@@ -69,7 +69,10 @@ interface Unreadable {
   readonly problem: string;
 }
 
-/** One bad file is no reason to leave the others out. */
+/**
+ * Checks one history file. An unreadable file yields a verdict instead of an exception, so that the other files are
+ * still checked.
+ */
 function judge(file: string, flags: CheckFlags): HistoryVerdict | Unreadable {
   let text: string;
   try {

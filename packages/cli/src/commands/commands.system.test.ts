@@ -29,7 +29,7 @@ afterEach(() => {
   for (const close of closing.splice(0)) close();
 });
 
-/** The administration port of a node that says this of itself. */
+/** Starts a fake admin API that reports this node status. */
 async function admin(status: object): Promise<string> {
   const server = createServer(({ headers }, response) =>
     response.end(
@@ -91,7 +91,7 @@ test('no command connects anywhere when no cluster is named', async () => {
       'no dev cluster is running in /nonexistent; start one with: skerry dev. Nothing was sent.',
     );
   }
-  // All commands are loaded for it, which takes its time on a busy machine.
+  // The test loads all commands, which is slow on a busy machine.
 }, 120_000);
 
 test('an answer of another region than home is told on standard error, once, and the rest is as ever', async () => {
@@ -266,7 +266,7 @@ describe('check history', () => {
     ]);
     const crlf = file('crlf', text.replaceAll('\n', '\r\n'));
     expect((await skerry(['check', 'history', crlf])).printed()).toBe(`${crlf} linearizable\n`);
-    // `é` and `è` of a log in Latin-1 are two values.
+    // Decoded as UTF-8, the Latin-1 characters `é` and `è` would become the same value.
     const latin1 = join(folder.path, 'latin1');
     writeFileSync(latin1, Buffer.from(text.replace('"x"', '"\u00e9"'), 'latin1'));
     expect(await skerry(['check', 'history', latin1])).toMatchObject({ code: 1 });

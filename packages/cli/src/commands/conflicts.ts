@@ -109,7 +109,7 @@ async function storyText(record: ConflictRecord): Promise<string> {
   return `${record.id}, recorded ${new Date(record.timeMs).toISOString()}:\n  lost: ${lost}\n  to:   ${to}\n  why:  ${why}\n`;
 }
 
-/** As the node that answers knows it, which needs no majority. */
+/** Reads the key's current value with a local read, which needs no quorum. */
 async function presentValue(
   { db }: Session,
   key: string,
@@ -165,7 +165,7 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
   });
 }
 
-/** Where the node refuses for what has become of the key meanwhile. */
+/** Explains the errors that occur when the key has changed its type or was deleted since the conflict. */
 function inWords(
   error: unknown,
   { id, key, record }: { readonly id: string; readonly key: string; readonly record: ConflictRecord },

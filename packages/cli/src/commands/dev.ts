@@ -23,7 +23,7 @@ interface DevFlags {
 }
 
 const defaultCopies = 3;
-/** So many that they spread over nine nodes. */
+/** The default partition count with `--replication`: enough to spread over nine nodes. */
 const placedPartitions = 16;
 
 export function devCommand(context: CliContext, run: typeof runDev = runDev): Command {

@@ -57,7 +57,7 @@ function getCommand(context: CliContext): Command {
   return onSession<ReadFlags>(context, command, async (session, flags, [key = '']) => {
     const result = await session.db.read(key, 'document', readOptions(flags, session));
     return printView(session, result, async (shown) => {
-      // A character that would drive the terminal stands as JSON escapes it.
+      // Control characters are printed as JSON escapes, so that they cannot affect the terminal.
       const lines = jsonText(await contentOf(shown), 2).split('\n');
       return lines.map((line) => `${visible(line)}\n`).join('');
     });

@@ -14,7 +14,7 @@ interface DeleteFlags extends WriteFlags {
   readonly yes?: boolean;
 }
 
-/** Keys counted at once. */
+/** The page size for counting keys. */
 const pageLimit = 1_000;
 
 export function deleteCommand(context: CliContext): Command {
@@ -44,7 +44,7 @@ Examples:
 
 async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string): Promise<ExitCode> {
   const { db, terminal, output } = session;
-  // An unset variable makes an empty prefix: kv del "$OLD" --prefix.
+  // An unset shell variable yields an empty prefix: `kv del "$OLD" --prefix`.
   if (prefix === '' && flags.all !== true)
     throw new CliError("an empty prefix would delete every key. To do that, run: skerry kv del '' --prefix --all");
   const spinner = new Spinner(terminal);
@@ -64,7 +64,7 @@ async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string
   return timeout ? exitCode.timeout : exitCode.valid;
 }
 
-/** null: go on. Otherwise why not. */
+/** Counts the keys and prompts the user. Returns null to proceed, or else the refusal message. */
 async function confirm(
   session: Session,
   flags: DeleteFlags,

@@ -19,9 +19,9 @@ import type { ConnectionFlags } from '../settings.ts';
 import { isLocal, withLocal, type LocalFlags } from './call-flags.ts';
 import { pages } from './kv-list.ts';
 
-/** Keys with their values asked for at once. */
+/** The number of keys and values per request. */
 const pageLimit = 100;
-/** Lines are written in pieces of about this length. */
+/** Lines are written in chunks of about this length. */
 const pieceLength = 256 * 1_024;
 
 interface ExportFlags extends ConnectionFlags, DeadlineFlags, LocalFlags {
@@ -146,11 +146,11 @@ async function exportLines(session: Session, flags: ExportFlags, target: string)
     await file.end();
   } catch (error) {
     await file.giveUp();
-    // Whoever read it has seen enough (`| head`).
+    // The reader closed the pipe (`| head`).
     if (isPiped && terminal.outClosed) return exitCode.valid;
     throw error;
   }
-  // Standard output is the export itself.
+  // When standard output carries the export, print the summary to standard error.
   return copy.print(isPiped ? { ...terminal, out: (data) => terminal.err(String(data)) } : terminal, {
     output,
     verbose: true,

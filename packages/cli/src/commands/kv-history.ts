@@ -102,7 +102,7 @@ async function* changesOf(
   let before: string | null = null;
   do {
     const page = await db.history.list(key, before === null ? options : { ...options, before });
-    // The node refuses a `since` that is older than its history, so this command cuts the list itself.
+    // The node refuses a `since` that is older than its history, so this command filters the list itself.
     const entries = page.entries.filter(({ time }) => flags.since === undefined || time >= flags.since);
     seen.count += entries.length;
     seen.hasConflicts ||= page.conflicts;
@@ -191,7 +191,9 @@ Examples:
   });
 }
 
-/** Skips writes that repeated the current value, as a rollback does. */
+/**
+ * Finds the revision before the key's last change. Like a rollback, it skips writes that repeated the current value.
+ */
 async function beforeLastChange(session: Session, flags: DiffFlags, key: string): Promise<Point> {
   if (flags.prefix === true) throw new CliError('--prefix needs --since or --revision, as in --since 2h');
   const { db, terminal } = session;

@@ -37,7 +37,7 @@ interface ImportFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags {
   readonly verbose?: boolean;
 }
 
-/** Under way at a time: files, which are read first, and lines, which are read already. */
+/** The default concurrency for files, which must be read first, and for lines, which are already in memory. */
 const filesMax = 32;
 const linesMax = 256;
 

@@ -29,7 +29,7 @@ function databaseWith(key: string): MemoryDatabase {
   return db;
 }
 
-/** Keys that no folder can have side by side, bytes, and values of other types. */
+/** Keys that cannot coexist as files in a directory, binary values, and values of other types. */
 function difficult(): MemoryDatabase {
   const db = new MemoryDatabase();
   for (const key of ['a', 'a/b', 'x/', 'a//b', '../up', 'line\nbreak']) db.values.set(key, Buffer.from(`of ${key}`));
@@ -184,7 +184,7 @@ describe('a folder', () => {
     }
     const db = new MemoryDatabase();
     expect(await kv(db, ['import', source])).toMatchObject({ code: 0 });
-    // Four by themselves, and three that each of them links to.
+    // Four direct files, plus three that each of the four directories links to.
     expect(db.values.size).toBe(16);
     expect(db.values.get('a/b/file')?.toString()).toBe('b');
   });
@@ -194,7 +194,7 @@ describe('a folder', () => {
     mkdirSync(join(source, '.git'), { recursive: true });
     mkdirSync(join(source, 'cache'));
     for (const name of ['.git/config', 'cache/x', 'a.conf', 'b.bak']) writeFileSync(join(source, name), 'x');
-    // Under a harmless name it is the same file.
+    // A link with a harmless name still leads to the excluded file.
     symlinkSync('.git/config', join(source, 'settings'));
     for (const name of ['one.png', 'two.png']) writeFileSync(join(source, name), Buffer.of(0xff));
     const db = new MemoryDatabase();

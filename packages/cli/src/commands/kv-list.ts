@@ -17,7 +17,7 @@ import type { ConnectionFlags } from '../settings.ts';
 import { jsonOrWhyNot, shownOf, shownText } from '../shown.ts';
 import { isLocal, withLocal, type LocalFlags } from './call-flags.ts';
 
-/** Keys asked for at once. */
+/** The number of keys per request. */
 const pageLimit = 500;
 
 type ListEntry = ListPage['entries'][number] & Pick<ListPage, 'region' | 'behind'>;
@@ -69,7 +69,7 @@ Examples:
   });
 }
 
-/** Each with the region that told of it: one may go away while the listing is read. */
+/** Adds the responding region to each entry, because the client may fail over during the listing. */
 async function* entriesOf(all: AsyncIterable<ListPage>): AsyncGenerator<ListEntry> {
   for await (const { entries, region, behind } of all) {
     const of = behind === undefined ? { region } : { region, behind };
@@ -113,7 +113,7 @@ async function preview(entry: ListEntry): Promise<string | null> {
   try {
     return shorten(await shownText(shown), previewLengthMax);
   } catch (error) {
-    // A document that cannot be loaded must not hide the keys behind it.
+    // A document that cannot be loaded must not hide the keys after it.
     return `(${(error as Error).message})`;
   }
 }
@@ -122,7 +122,7 @@ async function jsonOf({ key, value, view, ...rest }: ListEntry): Promise<object>
   return { key, ...jsonValue(value), ...(view === undefined ? {} : { view: await jsonOrWhyNot(view) }), ...rest };
 }
 
-/** All pages in order; throws when one times out, for a list with a hole would be no list. */
+/** Yields all pages in order. Throws if one times out, because the list would be incomplete. */
 export async function* pages(
   db: Database,
   prefix: string,

@@ -36,7 +36,7 @@ Examples:
     let left = flags.count ?? Infinity;
     for await (const batch of db.watch({ key, prefix: flags.prefix === true, cursor }, terminal.interrupted)) {
       for (const [i, event] of batch.events.slice(0, left).entries()) {
-        // The cursor stands after the whole batch.
+        // The cursor points past the entire batch, so only the last event carries it.
         const last = i === batch.events.length - 1;
         if (output === 'json') {
           const { version } = event;
@@ -60,7 +60,7 @@ Examples:
   });
 }
 
-/** A value of another type than a register is led by its type. */
+/** Formats a value, preceded by its type unless it is a register. */
 async function describe(shown: Shown | null): Promise<string> {
   if (shown === null) return '(deleted)';
   const text = shorten(await textOrWhyNot(shown), previewLengthMax);

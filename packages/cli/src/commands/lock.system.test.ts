@@ -24,7 +24,7 @@ function node(script: string, file: string): string[] {
 }
 
 const write = "require('node:fs').writeFileSync(process.argv[1], process.env.SKERRY_LOCK_TOKEN)";
-/** Ends by a signal only, and tells by its file when it listens. */
+/** A script that exits only on a signal. It writes its file once its signal handler is installed. */
 const wait = `process.on('SIGTERM', () => process.exit(7)); setInterval(() => {}, 1000); ${write}`;
 
 test('runs the command with the token while the lock is held, and lets go of it', async () => {
@@ -88,7 +88,7 @@ test('ends the command and lets go when it is interrupted', async () => {
   expect(db.locks.size).toBe(0);
 });
 
-/** A shell that waits for two processes, one of them without parents that are left; each writes its id and says when it ended. */
+/** A shell that waits for two processes, one of them an orphan. Each writes its process id, and logs when it exits. */
 function family(file: string): string[] {
   const member = (name: string, ms: number): string =>
     `process.on('SIGTERM', () => setTimeout(() => { fs.appendFileSync(process.argv[1], '${name} ended\\n'); process.exit(0); }, ${ms}));` +

@@ -9,7 +9,7 @@ import { visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
 const tokenName = 'SKERRY_LOCK_TOKEN';
-/** A command that is asked to end has so long for it. */
+/** The grace period between SIGTERM and SIGKILL. */
 const graceMs = 5_000;
 
 interface LockFlags extends ConnectionFlags {
@@ -61,7 +61,8 @@ Examples:
     if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
     const hold = await take(session, name, flags);
     if (typeof hold === 'number') return hold;
-    // The region has not answered for long: the next holder may come soon, and the command needs some time to end.
+    // Stop the command when the lease is about to expire without renewal. The next holder may start soon, and the
+    // command needs time to exit.
     const endangered = new AbortController();
     const marginMs = Math.min(graceMs, flags.ttl / 4);
     const timer = setInterval(() => {
@@ -153,7 +154,10 @@ async function take(
   }
 }
 
-/** False if it was lost before. Where nobody answers it ends by itself once its time is over; nobody waits longer. */
+/**
+ * Releases the lock, and returns false if it was already lost. Waits at most `ttlMs`, because by then the lease has
+ * expired anyway.
+ */
 async function release(hold: Hold, ttlMs: number): Promise<boolean> {
   const waiting = new AbortController();
   const over = pause(ttlMs, false, { signal: waiting.signal });

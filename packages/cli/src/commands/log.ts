@@ -23,7 +23,7 @@ Example:
     );
   log.addCommand(
     onSession<ConnectionFlags>(context, last, async ({ db, terminal, output }, _flags, [server = '', file = '']) => {
-      // Text of another encoding would come out changed, but as a file of bytes in Latin-1 it comes out as it was.
+      // Latin-1 maps each byte to one character, so a log in any encoding passes through unchanged.
       const text = Buffer.from(file === '-' ? await terminal.readInput() : readLog(file)).toString('latin1');
       const fresh = await db.getLastLog(server, text, terminal.interrupted);
       const bytes = Buffer.from(fresh, 'latin1');
@@ -36,7 +36,7 @@ Example:
   return log;
 }
 
-/** From Latin-1. One that is not UTF-8 stands as `{"valueBase64": …}`, as values do. */
+/** Converts a record from its Latin-1 form. A record that is not UTF-8 becomes `{"valueBase64": …}`, as values do. */
 function recordOf(record: string): unknown {
   const json = jsonValue(Buffer.from(record, 'latin1'));
   return 'value' in json ? json.value : json;

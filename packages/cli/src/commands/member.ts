@@ -47,7 +47,7 @@ function listCommand(context: CliContext): Command {
     const members = await db.members();
     const status = await db.status({ signal: terminal.interrupted });
     const partitionsOf = (node: NodeId): number[] => heldBy(status, node);
-    // Where every node holds everything there is nothing to say.
+    // Show the partitions per node only if some node does not host all of them.
     const isPlaced =
       status.partitions.length > 1 && members.some(({ node }) => partitionsOf(node).length < status.partitions.length);
     const held = (node: NodeId): string => `${partitionsOf(node).length} of ${status.partitions.length}`;
@@ -126,7 +126,7 @@ async function change(session: Session, flags: CallFlags, members: MemberChange)
   const options = callOptions(flags, terminal);
   const told = new Set<string>();
   const timer = setInterval(() => {
-    // Another call at the same time; what it comes to is told by the change itself.
+    // Progress is best effort. The membership change reports its own errors.
     void tellHeld(session, members.remove, told).catch(() => {});
   }, progressEveryMs);
   try {
@@ -137,12 +137,12 @@ async function change(session: Session, flags: CallFlags, members: MemberChange)
   return done(session);
 }
 
-/** How much is left for others to take over from those who go. */
+/** Prints how many partitions each departing node still hosts. `told` holds the lines already printed. */
 async function tellHeld({ db, terminal }: Session, nodes: readonly NodeId[], told: Set<string>): Promise<void> {
   if (nodes.length === 0) return;
   const status = await db.status({ signal: terminal.interrupted });
   for (const node of nodes) {
-    // Partition 0 is on every member until the end.
+    // Partition 0 stays on every member until the member is removed.
     const left = heldBy(status, node).filter((partition) => partition !== 0).length;
     const line = `${node} still has ${left} of ${status.partitions.length} partitions to move\n`;
     if (left === 0 || told.has(line)) continue;

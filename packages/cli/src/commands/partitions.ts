@@ -59,7 +59,7 @@ function splitCommand(context: CliContext): Command {
     const { db, terminal, output } = session;
     const startMs = performance.now();
     const timer = setInterval(() => {
-      // Another call at the same time; what it comes to is told by the split itself.
+      // Progress is best effort. The split reports its own errors.
       void tellProgress(session, flags.to, startMs).catch(() => {});
     }, progressEveryMs);
     try {

@@ -35,7 +35,10 @@ Examples:
   );
 }
 
-/** The plan itself shows drift, but not that the change is too large, deletes too much or meets a rollout. */
+/**
+ * Warns if `apply` would refuse the plan. The plan itself shows drift, but not that the change is too large, deletes
+ * too much or conflicts with a rollout.
+ */
 async function warnIfRefused(session: Session, plan: Plan, flags: PlanFlags): Promise<void> {
   try {
     await requireNoRollout(clientOf(session), plan.prefix, callOptions(flags, session.terminal));

@@ -24,7 +24,7 @@ afterEach(() => {
   for (const close of closing.splice(0)) close();
 });
 
-/** The administration port of a node that sees the regions like this. */
+/** Starts a fake admin API that reports these regions. */
 async function admin(regions: readonly RegionStatus[], node = 'n1', more: object = {}): Promise<string> {
   const server = createServer(({ url, headers }, response) => {
     const status = { cluster: 'c', region: 'region-2', node, adminUrl: `http://${headers.host}`, regions, ...more };
@@ -57,7 +57,7 @@ describe('region ls', () => {
   test('shows per other region what is not applied here, for how long, and what is not applied there', async () => {
     const twoPartitions = [
       { partition: 0, head: 9, applied: 7, lagMs: 1_250, unacknowledged: 4 },
-      // More is applied than its last heartbeat told of.
+      // More entries are applied than the last heartbeat announced.
       { partition: 1, head: 3, applied: 5, lagMs: 30, unacknowledged: 1 },
     ];
     const voters = [1, 2, 3].map((number) => ({ region: regionId(`region-${number}`), counts: number !== 2 }));

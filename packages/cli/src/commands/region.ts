@@ -34,7 +34,7 @@ const forceHelp = 'change the voting regions without a majority of them; use it 
 
 type CallFlags = ConnectionFlags & DeadlineFlags;
 
-/** How the regions are seen from one of them, or why that is not known. */
+/** The status of all regions as the region `from` sees it, or the reason why that view is unavailable. */
 interface View {
   readonly from: RegionId;
   readonly regions: readonly RegionStatus[];
@@ -251,7 +251,9 @@ function viewOf(regions: readonly RegionStatus[]): View {
   return { from: own?.region ?? ('' as RegionId), regions, problem: null };
 }
 
-/** The view of the region that was asked, then that of each other one, by the first of its nodes that answers. */
+/**
+ * Returns the view of the connected region, then that of each other region, from the first of its nodes that responds.
+ */
 async function askAll(regions: readonly RegionStatus[], asking: Asking): Promise<View[]> {
   const others = regions.filter(({ state }) => state !== 'self' && state !== 'evicted');
   const views = others.map(async ({ region, nodes }): Promise<View> => {
@@ -269,7 +271,7 @@ async function askAll(regions: readonly RegionStatus[], asking: Asking): Promise
 
 interface Row {
   readonly from: RegionId;
-  /** null: only `problem` is known. */
+  /** Null if only `problem` is known. */
   readonly status: RegionStatus | null;
   readonly problem: string | null;
 }
@@ -311,7 +313,10 @@ function regionTable(
   ]);
 }
 
-/** Who is level with what it heard last does not know what a region did that it has not heard of since. */
+/**
+ * Wraps a cell so that it shows `?` for a region that is not up and has no known backlog. That region may have written
+ * more since the last contact.
+ */
 function known(cell: (status: RegionStatus) => string | number): (status: RegionStatus) => string | number {
   return (status) => (status.state !== 'up' && behind(status) === 0 ? '?' : cell(status));
 }

@@ -174,7 +174,7 @@ function checkCommand(context: CliContext): Command {
   });
 }
 
-/** Counts values, of which each can have several violations. */
+/** Counts the checked values and the invalid ones. One value can have several violations. */
 async function check(
   pages: AsyncIterable<HttpViolationsResponse>,
   terminal: Terminal,

@@ -35,7 +35,7 @@ interface ServerFlags {
 
 const orders = ['newRegion', 'soleSurvivor', 'restored'] as const;
 const startFlags = '--rebuild, --new-region, --sole-survivor and --restored';
-/** Flags that say what to do, and are no settings. */
+/** Flags that select an action and are not settings. */
 const actions: readonly string[] = ['rebuild', 'downgrade', 'compact', ...orders];
 
 export function serverCommand(context: CliContext): Command {
@@ -120,7 +120,7 @@ function peersOf(config: ServerConfig, flags: ServerFlags, context: CliContext):
     throw new CliError(
       '--rebuild needs the client address of a running node in the region, such as --via ws://host:7110',
     );
-  // A node calls the others as itself; what it may do there, a token says.
+  // The node connects with its own certificate, and a token authorizes it.
   const credentials = readCredentials([
     { tlsCa: config.tlsCa ?? '', tlsCert: config.tlsCert ?? '', tlsKey: config.tlsKey ?? '' },
     accessTokenIn(context.terminal.env),
@@ -149,7 +149,7 @@ function addFlag(command: Command, { flag, kind, description, environment, defau
   command.option(kind === 'boolean' ? `${flag} [boolean]` : `${flag} <${kind}>`, text);
 }
 
-/** null: it cannot be used, which was said. */
+/** Prints the problems and returns null if the configuration is invalid. */
 async function configOf(flags: ServerFlags, context: CliContext): Promise<ServerConfig | null> {
   try {
     return await readConfig(flags, context);
@@ -161,7 +161,7 @@ async function configOf(flags: ServerFlags, context: CliContext): Promise<Server
   }
 }
 
-/** Throws `ConfigError` where they cannot be used. */
+/** Throws `ConfigError` if the configuration is invalid. */
 async function readConfig(
   { config, via: _, printConfig: __, ...flags }: ServerFlags,
   { terminal }: CliContext,

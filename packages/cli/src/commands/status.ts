@@ -10,7 +10,7 @@ interface Described extends NodeStatus {
   readonly exposed?: string | null;
   readonly notReady?: string | null;
   readonly notSynchronized?: string | null;
-  /** Of the region. */
+  /** Warnings about the region: the problem (`what`) and its remedy (`todo`). */
   readonly warnings?: readonly { readonly what: string; readonly todo: string }[];
 }
 type Reply = Described | { readonly problem: string };
@@ -19,7 +19,7 @@ type PartitionStatus = NodeStatus['partitions'][number];
 interface Row {
   readonly member: Member;
   readonly reply: Reply;
-  /** null for a node that gave no status. */
+  /** Null for a node that returned no status. */
   readonly partition: PartitionStatus | null;
 }
 
@@ -81,7 +81,7 @@ function statusTable(rows: readonly Row[]): string {
   ]);
 }
 
-/** Some node says so of each partition that any node names. */
+/** True if, for every partition that any node lists, at least one node reports a quorum. */
 function hasQuorum(replies: readonly Reply[]): boolean {
   const partitions = replies.flatMap((reply) => ('problem' in reply ? [] : reply.partitions));
   const alive = new Set(partitions.filter(({ quorum }) => quorum).map(({ partition }) => partition));

@@ -13,9 +13,9 @@ import {
   type WriteFlags,
 } from './call-flags.ts';
 
-/** What the commands of one type have in common with those of others. */
+/** Helpers that the commands of all value types share. */
 
-/** `get`. */
+/** Builds the `get` subcommand of a type. */
 export function readCommand(context: CliContext, type: TypedValueType, description: string): Command {
   const command = withReadFlags(withDeadline(withConnection(new Command('get'))))
     .description(description)
@@ -30,7 +30,7 @@ export function onRead(context: CliContext, command: Command, type: TypedValueTy
   });
 }
 
-/** Several values stand one per line. */
+/** Formats only the value. Multiple values are printed one per line. */
 function bare(shown: Shown, { terminal }: Session): string | Promise<string> {
   if (shown.type === 'set') return lines(shown.elements);
   if (shown.type !== 'multiRegister') return shownText(shown).then((text) => `${text}\n`);
@@ -60,7 +60,7 @@ export function parseAmount(text: string): bigint {
   throw new InvalidArgumentError('It must be an integer.');
 }
 
-/** An answer of the client with its value as commands print it. */
+/** Converts the value in a client response to the form that commands print. */
 export function viewResult<V>(
   { value, ...rest }: Omit<ViewResult, 'view'> & { readonly value: V | null },
   shown: (value: V) => Shown | null,

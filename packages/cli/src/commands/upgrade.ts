@@ -115,7 +115,7 @@ function refusal(reason: string): CliError {
   return new CliError(`UPGRADE_FIRST: nothing was finalized: ${reason}.\n${remedy}`, exitCode.refused);
 }
 
-/** Asks every node of the connected region, because only the upgraded ones know the other regions' releases. */
+/** Queries every node of the connected region, because only the upgraded ones know the other regions' releases. */
 async function survey({ db }: Session, asking: Asking): Promise<Survey> {
   const members = await db.members();
   const region = db.region();

@@ -1,9 +1,9 @@
 import type { CallOptions, ConflictRecord, Database } from '../database.ts';
 
-/** Records asked for at once; a node sends fewer where they are large. */
+/** The number of records per request. A node returns fewer if they are large. */
 const pageLimit = 500;
 
-/** `region`: whose ledger it stands in; ids are those of one region. */
+/** A record and the region whose ledger holds it. IDs are only valid within one region. */
 export type LedgerRecord = ConflictRecord & { readonly region?: string | null | undefined };
 
 function recordsOf({ entries, region }: Awaited<ReturnType<Database['conflicts']>>): LedgerRecord[] {
@@ -12,7 +12,7 @@ function recordsOf({ entries, region }: Awaited<ReturnType<Database['conflicts']
 
 type Reading = CallOptions & { readonly before?: string };
 
-/** All records of keys with a prefix, the newest first, page by page. */
+/** Yields all records of the keys with a prefix, newest first. */
 export async function* ledgerOf(db: Database, prefix: string, options: CallOptions): AsyncGenerator<LedgerRecord> {
   let page = await db.conflicts(prefix, { ...options, limit: pageLimit });
   for (;;) {
@@ -22,14 +22,14 @@ export async function* ledgerOf(db: Database, prefix: string, options: CallOptio
   }
 }
 
-/** The record of that id; null: there is none, or none any more. */
+/** Returns the record with this ID, or null if it does not exist or has expired. */
 export async function recordOf(db: Database, id: string, options: CallOptions): Promise<ConflictRecord | null> {
   const { partition, number } = parseId(id);
   const { entries } = await db.conflicts('', { ...options, limit: 1, before: `${partition}:${number + 1}` });
   return entries.find((entry) => entry.id === id) ?? null;
 }
 
-/** The newest one of that key; null: there is none. */
+/** Returns the newest record of a key, or null if there is none. */
 export async function newestOf(db: Database, key: string, options: CallOptions): Promise<ConflictRecord | null> {
   for await (const record of ledgerOf(db, key, options)) if (record.key === key) return record;
   return null;
@@ -41,14 +41,14 @@ function parseId(id: string): { readonly partition: number; readonly number: num
 }
 
 /**
- * What was recorded since the last call, each record once and none left out: the ledger of each partition is numbered
- * without gaps, and the pages are read back to where the last call ended. Numbers are those of one region, so in another
- * region the follower begins anew, with what is recorded from then on.
+ * Polls the conflict ledger for new records, and returns each exactly once. Each partition's ledger is numbered without
+ * gaps, so a poll pages back to where the previous poll ended. The numbers are specific to a region, so after a
+ * failover the follower restarts at the end of the new region's ledger.
  */
 export class LedgerFollower {
   readonly #db: Database;
   readonly #prefix: string;
-  /** By partition, the highest number that was taken; missing: nothing was recorded there yet. */
+  /** The highest record number returned so far, by partition. A partition without records has no entry. */
   #taken: Map<number, number> | null = null;
   #region: string | null = null;
 
@@ -57,7 +57,7 @@ export class LedgerFollower {
     this.#prefix = prefix;
   }
 
-  /** Begins behind what is there now; without it, the first call brings that too. */
+  /** Skips the existing records. Otherwise the first call of `take` returns them too. */
   async skip(options: CallOptions): Promise<void> {
     this.#region = this.#db.region();
     const { entries, next } = await this.#db.conflicts(this.#prefix, { ...options, limit: 1 });
@@ -65,7 +65,7 @@ export class LedgerFollower {
     for (const { partition, number } of entries.map(({ id }) => parseId(id))) this.#taken.set(partition, number);
   }
 
-  /** The oldest first. `movedTo`: the calls are answered by another region now. */
+  /** Returns the new records, oldest first. `movedTo` is set if the client has failed over to another region. */
   async take(
     options: CallOptions,
   ): Promise<{ readonly records: readonly LedgerRecord[]; readonly movedTo: string | null }> {
@@ -82,7 +82,7 @@ export class LedgerFollower {
     }
     const region = this.#db.region();
     if (region !== null && region !== this.#region) {
-      // Some pages may be of the one region and some of the other.
+      // The pages may come from two different regions, so discard them.
       await this.skip(options);
       return { records: [], movedTo: region };
     }
@@ -99,7 +99,7 @@ export class LedgerFollower {
   }
 }
 
-/** The parts of `next`: in which partitions there is more, and below which number. */
+/** Parses the cursor `next`: the partitions that have more records, and the number below which those records are. */
 function positionsOf(next: string | null): [partition: number, below: number][] {
   if (next === null) return [];
   return next.split(',').map((part) => {

@@ -2,7 +2,7 @@ import type { CallOptions, Change, ConflictRecord, Database } from '../database.
 import { shownType } from '../shown.ts';
 import { cliType } from '../types/registry.ts';
 
-/** The new writes by which what lost stands again, or why there are none. */
+/** The new writes that reinstate a discarded write, or the reason why that is impossible. */
 export type Restoration =
   | { readonly kind: 'set'; readonly value: Uint8Array }
   | { readonly kind: 'delete' }
@@ -18,7 +18,7 @@ export async function restorationOf({ loser }: ConflictRecord): Promise<Restorat
   return typeof changes === 'string' ? { kind: 'impossible', why: changes } : { kind: 'changes', changes };
 }
 
-/** Writes it to `key`. Answers the last write's result, or the first that is not valid. */
+/** Applies the restoration to `key`. Returns the result of the last write, or of the first one that fails. */
 export async function restore(
   db: Database,
   { key, restoration }: { readonly key: string; readonly restoration: Exclude<Restoration, { kind: 'impossible' }> },

@@ -1,7 +1,7 @@
 import type { ConflictRecord } from '../database.ts';
 import { textOrWhyNot, type Shown } from '../shown.ts';
 
-/** A record in plain words; a line each of what lost, to what, and why. */
+/** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */
 export interface Story {
   readonly lost: string;
   readonly to: string;
@@ -12,7 +12,7 @@ export async function storyOf(record: ConflictRecord): Promise<Story> {
   const { loserRegion, loserStamp, loserVersion, winnerRegion, winnerStamp, winnerVersion } = record;
   return {
     lost: `${await loserText(record)}, ${written(loserStamp?.wallMs, loserRegion)} (version ${loserVersion})`,
-    // Of a deleted document the ledger has the change's own stamp: when and where it was deleted is not told.
+    // For a deleted document, the ledger has only the change's own timestamp, not the time or region of the deletion.
     to:
       record.reason === 'documentDeleted'
         ? 'the deletion of the document'
@@ -21,7 +21,10 @@ export async function storyOf(record: ConflictRecord): Promise<Story> {
   };
 }
 
-/** A change of a document can say nothing by itself, for it builds on others; null: something else lost, which can. */
+/**
+ * Describes a discarded document change, which cannot be displayed because it depends on other changes. Returns null
+ * for any other loser.
+ */
 export function changeText({ loser, reason }: ConflictRecord): string | null {
   if (loser?.type !== 'document' || reason === 'otherType') return null;
   return `a document change (${loser.operations} operations)`;
@@ -33,7 +36,7 @@ async function loserText(record: ConflictRecord): Promise<string> {
   return changeText(record) ?? `the ${typeNames[loser.type]} ${quoted(loser, await textOrWhyNot(loser))}`;
 }
 
-/** The winner is not kept where it is a document, a delete or nothing. */
+/** The ledger has no winning value if the winner is a document or a delete, or if there is no winner. */
 async function winnerText({ reason, winner, winnerRegion }: ConflictRecord): Promise<string> {
   if (winner !== null) return `the ${typeNames[winner.type]} ${quoted(winner, await textOrWhyNot(winner))}`;
   if (reason === 'otherType' || winnerRegion === null) return "the key's value at that time";

@@ -6,7 +6,7 @@ import { forEachLimited } from '../files/pool.ts';
 import { callTimeoutMs, compareReaders, EntryReader, readEntry, sameEntry, type Entry } from './entries.ts';
 import { findNodes, missingNode, NodeConnections, type Missing } from './nodes.ts';
 
-/** Keys that differ and are looked at again one by one; with more, all keys are read again. */
+/** Up to this many differing keys are rechecked one by one. With more, all keys are read again. */
 const recheckMax = 100_000;
 const recheckConcurrency = 64;
 const pauseMs = 100;
@@ -14,12 +14,12 @@ const pauseMs = 100;
 export interface CheckOptions {
   readonly connect: CliContext['connect'];
   readonly signal: AbortSignal;
-  /** null: all. */
+  /** The regions to compare, or null for all. */
   readonly regions: readonly string[] | null;
   /** Only keys that start with it are compared. */
   readonly prefix: string;
   readonly timeoutMs: number;
-  /** Differing keys to tell in full. */
+  /** The maximum number of differing keys to report in detail. */
   readonly limit: number;
   readonly onProgress: (text: string) => void;
 }
@@ -29,7 +29,7 @@ export interface Verdict {
   readonly nodes: readonly NodeAddresses[];
   readonly keyCount: number;
   readonly differingCount: number;
-  /** Some of them, with what each node has. */
+  /** Up to `limit` of the differing keys, with each node's entry. */
   readonly differing: readonly DifferingKey[];
   readonly missing: readonly Missing[];
   /** Nodes with quorum-less writes that are not promoted yet. */
@@ -43,10 +43,12 @@ export interface DifferingKey {
 }
 
 /**
- * Waits until all nodes are equal, or the time is over. Equal means: no node holds a quorum-less write that is not
- * promoted, and each key was seen with the same version and value in the local views of all nodes. If writing stopped
- * before the check began, that proves that they hold the same: whatever was written was in one of these views from the
- * start, so where the views of a key agree, all have it. A key that was once seen equal is not looked at again.
+ * Waits until all nodes have converged, or until the timeout. Nodes have converged when none has a pending write, and
+ * each key was seen with the same version and value in the local views of all nodes.
+ *
+ * If writing stopped before the check began, this proves that the nodes hold the same data. Every write was in at least
+ * one view from the start, so once the views of a key agree, all nodes have that write. A key that was seen equal is
+ * not checked again.
  */
 export async function checkConvergence(db: Database, options: CheckOptions): Promise<Verdict> {
   const { signal, timeoutMs } = options;
@@ -58,7 +60,7 @@ export async function checkConvergence(db: Database, options: CheckOptions): Pro
       const { dbs, missing } = await connections.all(found.nodes);
       const round = new Round(dbs, connections, { ...options, endMs });
       round.missing.push(...found.missing, ...missing);
-      // What is missing may come; without it there is no verdict to be had but at the end.
+      // Missing nodes may still come up. Without them the check cannot pass, so compare only at the deadline.
       if (round.missing.length === 0 || performance.now() >= endMs) {
         const verdict = { ...(await checkOnce(round, { ...options, endMs })), evicted: found.evicted };
         if (verdict.isEqual || performance.now() >= endMs) return verdict;
@@ -104,7 +106,10 @@ async function checkOnce(round: Round, options: RoundOptions): Promise<Omit<Verd
   };
 }
 
-/** One comparison of the nodes that could be reached when it began. A node that fails later is missing from then on. */
+/**
+ * One comparison of the nodes that were reachable when it began. A node that fails later counts as missing from then
+ * on.
+ */
 class Round {
   readonly missing: Missing[] = [];
   readonly #dbs: Map<NodeAddresses, Database>;
@@ -121,7 +126,7 @@ class Round {
     return [...this.#dbs.keys()];
   }
 
-  /** False: some node still held quorum-less writes when the time was over. */
+  /** Returns false if some node still has pending writes at the deadline. */
   async waitUntilSettled(): Promise<boolean> {
     for (;;) {
       const pending = await this.pending();
@@ -141,14 +146,14 @@ class Round {
     return counts.filter(([, count]) => count > 0).map(([{ region, node }, count]) => ({ region, node, count }));
   }
 
-  /** All keys of all nodes, page by page. */
+  /** Compares all keys of all nodes, page by page. */
   async compare(): Promise<{ readonly keyCount: number; readonly differing: Set<string> }> {
     for (;;) {
       const differing = new Set<string>();
       const readers = new Map(
         [...this.#dbs].map(([node, db]) => [node, new EntryReader(db, this.#options.signal, this.#options.prefix)]),
       );
-      // Each reader's first page shows which node is in trouble; later trouble is that of a whole comparison.
+      // A node whose first page fails is simply dropped. A later failure restarts the comparison without that node.
       await this.#ofEach((_db, node) => readers.get(node)?.fill() ?? Promise.resolve());
       const alive = [...readers].filter(([node]) => this.#dbs.has(node));
       try {
@@ -168,7 +173,7 @@ class Round {
     }
   }
 
-  /** Takes out the keys that are the same by now. */
+  /** Removes the keys that have converged from `differing`. */
   async recheck(differing: Set<string>): Promise<void> {
     const keys = [...differing];
     await forEachLimited(keys, { limit: recheckConcurrency, signal: this.#options.signal }, async (key) => {
@@ -176,7 +181,7 @@ class Round {
     });
   }
 
-  /** What each node has. */
+  /** Reads the key from each node. */
   async views(key: string): Promise<DifferingKey['views']> {
     const entries = await this.#ofEach((db) => readEntry(db, key, this.#options.signal));
     return entries.map(([{ region, node }, entry]) => ({ region, node, entry }));

@@ -101,7 +101,7 @@ describe('two entries are the same', () => {
   });
 });
 
-/** Equal, and nothing of it is identical. */
+/** A deep copy that shares no objects with the original. */
 function structuredCopy(entry: Entry | null): Entry | null {
   if (entry === null) return null;
   const copy = (value: unknown): unknown => {

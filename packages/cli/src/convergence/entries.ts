@@ -5,12 +5,12 @@ import { CliError, exitCode } from '../exit-code.ts';
 
 export type Entry = ListPage['entries'][number];
 
-/** Keys asked of a node at once; the node sends fewer where values are large. */
+/** The number of keys per request. The node returns fewer if values are large. */
 const pageLimit = 1_000;
-/** For one page of one node: its disk may be slow, but it needs nobody else. */
+/** The timeout for one page from one node. Its disk may be slow, but a local read needs no other node. */
 export const callTimeoutMs = 5_000;
 
-/** The local view of one node, in key order, a page ahead of its reader. */
+/** Reads the local view of one node in key order, and prefetches the next page. */
 export class EntryReader {
   readonly #db: Database;
   readonly #signal: AbortSignal;
@@ -29,7 +29,7 @@ export class EntryReader {
     this.#askAhead();
   }
 
-  /** The entry to look at; undefined: read on with {@link fill}, or all is read. */
+  /** The current entry. Undefined if the page is exhausted: call {@link fill}, unless the reader is at its end. */
   get head(): Entry | undefined {
     return this.#page[this.#at];
   }
@@ -42,7 +42,7 @@ export class EntryReader {
     this.#at++;
   }
 
-  /** Takes the next page in, if the present one is used up. */
+  /** Loads the next page if the current one is exhausted. */
   async fill(): Promise<void> {
     try {
       await this.#fill();
@@ -74,14 +74,14 @@ export class EntryReader {
       keysOnly: false,
     };
     this.#ahead = this.#db.list(this.#prefix, { ...call, after: this.#after, limit: pageLimit });
-    // Awaited in `fill`, unless another node fails before.
+    // Avoid an unhandled rejection. `fill` awaits this promise, unless another node fails first.
     this.#ahead.catch(() => {});
   }
 }
 
 /**
- * Walks all readers in step, one page of each in memory, and reports every key that is not the same in all of them.
- * Answers the number of keys. `onPage` is told now and then how far it has come.
+ * Walks all readers in step, with one page of each in memory, and reports every key that differs between them. Returns
+ * the number of keys. Calls `onPage` periodically with the count so far.
  */
 export async function compareReaders(
   readers: readonly EntryReader[],
@@ -119,17 +119,17 @@ function lowestKey(readers: readonly EntryReader[]): string {
   return lowest;
 }
 
-/** One key as one node has it; null: it has none. */
+/** Reads one key from a node's local view. Returns null if the node does not have it. */
 export async function readEntry(db: Database, key: string, signal: AbortSignal): Promise<Entry | null> {
   const call = { blocking: false, timeoutMs: callTimeoutMs, signal, consistent: false, keysOnly: false };
-  // Of all keys with this prefix, the key itself is the first.
+  // The key itself sorts first among all keys with this prefix.
   const { entries, timeout } = await db.list(key, { ...call, after: '', limit: 1 });
   if (timeout) throw new CliError('timeout while reading a key', exitCode.timeout);
   const [entry] = entries;
   return entry === undefined || entry.key !== key ? null : entry;
 }
 
-/** The same version and the same value: replicas that agree have both. */
+/** True if the versions and the values are equal, as they are on converged replicas. */
 export function sameEntry(a: Entry | null, b: Entry | null): boolean {
   if (a === null || b === null) return a === b;
   return a.version === b.version && sameBytes(a.value, b.value) && sameView(a.view, b.view);

@@ -4,7 +4,7 @@ import type { Database } from '../database.ts';
 import { isTypedError } from '../exit-code.ts';
 import { callTimeoutMs } from './entries.ts';
 
-/** A node, or a whole region, that could not be compared, and why. */
+/** A node or an entire region that could not be compared, and the reason. */
 export interface Missing {
   readonly region: string;
   readonly node: string | null;
@@ -14,11 +14,11 @@ export interface Missing {
 export interface Found {
   readonly nodes: readonly NodeAddresses[];
   readonly missing: readonly Missing[];
-  /** Regions that are no part of the cluster any more: nothing is promised of them. */
+  /** Evicted regions, which are not guaranteed to converge. */
   readonly evicted: readonly string[];
 }
 
-/** All nodes of all regions, or of the `regions` named, as the node that `db` is connected to knows them. */
+/** Lists the nodes of all regions, or of the given `regions`, as the connected node knows them. */
 export async function findNodes(db: Database, regions: readonly string[] | null, signal: AbortSignal): Promise<Found> {
   const known = await db.regions({ timeoutMs: callTimeoutMs, signal });
   const nodes: NodeAddresses[] = [];
@@ -36,7 +36,7 @@ export async function findNodes(db: Database, regions: readonly string[] | null,
   return { nodes, missing, evicted };
 }
 
-/** Connections to nodes, each to that one only, made when they are wanted and kept. */
+/** Direct connections to individual nodes, opened on demand and reused. */
 export class NodeConnections {
   readonly #via: Database;
   readonly #connect: CliContext['connect'];
@@ -49,7 +49,7 @@ export class NodeConnections {
     this.#signal = signal;
   }
 
-  /** Of the nodes that take a connection; the others are missing. */
+  /** Connects to all nodes. Nodes that do not accept a connection are returned as missing. */
   async all(
     nodes: readonly NodeAddresses[],
   ): Promise<{ readonly dbs: ReadonlyMap<NodeAddresses, Database>; readonly missing: readonly Missing[] }> {
@@ -64,7 +64,8 @@ export class NodeConnections {
             this.#open.get(nameOf(node)) ??
             (await this.#connect([node.clientUrl], this.#signal, { node: { ...node, via: this.#via } }));
           this.#open.set(nameOf(node), db);
-          // The list may be incomplete after a start or a change of members, so each node is asked for its region's members.
+          // The list may be incomplete after a start or a membership change, so query each node for its region's
+          // members.
           const { partitions } = await db.status({ timeoutMs: callTimeoutMs, signal: this.#signal });
           for (const member of partitions.flatMap(({ voters, learners }) => [...voters, ...learners])) {
             const other = { region: node.region, node: member, problem: 'its address is not known yet' };
@@ -76,7 +77,7 @@ export class NodeConnections {
         }
       }),
     );
-    // In the order given, not in that of the answers.
+    // Keep the given order, not the order of the responses.
     for (const node of nodes) {
       const db = this.#open.get(nameOf(node));
       if (db !== undefined) dbs.set(node, db);
@@ -84,7 +85,7 @@ export class NodeConnections {
     return { dbs, missing: [...missing, ...unlisted.values()] };
   }
 
-  /** It failed: the next time it is dialled again. */
+  /** Closes a failed connection, so that the next use dials again. */
   async drop(node: NodeAddresses): Promise<void> {
     const db = this.#open.get(nameOf(node));
     this.#open.delete(nameOf(node));
@@ -101,7 +102,7 @@ function nameOf({ region, node }: Pick<NodeAddresses, 'region' | 'node'>): strin
   return `${region}/${node}`;
 }
 
-/** Rethrows what is no trouble of the node: the user's interrupt, a defect. */
+/** Describes a failed node. Rethrows errors that are not the node's fault: an interrupt by the user, or a bug. */
 export function missingNode({ region, node }: NodeAddresses, error: unknown, signal: AbortSignal): Missing {
   if (signal.aborted) throw error;
   const isExpected = isTypedError(error) || (error instanceof Error && error.name === 'CliError');

@@ -87,7 +87,7 @@ export async function planDirectory(session: Session, directory: string, flags: 
   return result;
 }
 
-/** Gives a refusal of the library its exit code, and returns any other error unchanged. */
+/** Converts a `DeliveryError` to a `CliError` with the right exit code, and returns any other error unchanged. */
 export function asCliError(error: unknown): unknown {
   if (!(error instanceof DeliveryError)) return error;
   const { code, message, details } = error;

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Stands in the data folder of a dev cluster. */
+/** This file is in the data directory of a dev cluster. */
 const fileName = 'added-nodes.json';
 
-/** Names of the nodes that were added while it ran, and still have data: they are started with the others. */
+/** Returns the names of the nodes that were added at run time and still have data. They start with the other nodes. */
 export function readAdded(dataDir: string): string[] {
   try {
     const names = JSON.parse(readFileSync(join(dataDir, fileName), 'utf8')) as unknown;

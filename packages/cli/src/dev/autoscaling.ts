@@ -7,7 +7,7 @@ import type { Fleet } from './fleet.ts';
 import { adminUrl, type DevNode } from './layout.ts';
 import { Scaler, type Bounds } from './scaler.ts';
 
-/** How busy a node says it is, from 0 to 1; null: it does not answer. */
+/** Returns the load that a node reports, from 0 to 1, or null if it does not respond. */
 export type AskLoad = (node: DevNode, credentials: Credentials) => Promise<number | null>;
 
 export interface AutoscalingOptions {
@@ -15,19 +15,19 @@ export interface AutoscalingOptions {
   readonly bounds: Bounds;
   readonly credentials: Credentials;
   readonly askLoad: AskLoad;
-  /** Runs `skerry chaos` with these arguments: what scales by itself does no more than people can. */
+  /** Runs `skerry chaos` with these arguments. Autoscaling uses only the commands that a user has. */
   readonly chaos: (args: readonly string[]) => Promise<unknown>;
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
   readonly lookEveryMs?: number;
 }
 
-/** Adds nodes to regions that are busy, and takes away again what was added, until `signal`. */
+/** Adds nodes to busy regions, and removes added nodes when the load drops, until `signal` aborts. */
 export async function autoscale(options: AutoscalingOptions): Promise<void> {
   const { fleet, bounds, credentials, askLoad, signal, lookEveryMs = 5_000 } = options;
   const scalers = new Map(fleet.regions.map(({ name }) => [name, new Scaler(bounds)]));
   while (!signal.aborted) {
-    // Aborted: the loop ends.
+    // An abort ends the loop.
     await delay(lookEveryMs, undefined, { signal }).catch(() => {});
     for (const { name, nodes } of fleet.regions) {
       if (signal.aborted) return;
@@ -65,7 +65,7 @@ export const askLoadByMetrics: AskLoad = async (node, credentials) => {
   }
 };
 
-/** The command line that runs here, on the cluster in that folder. */
+/** Returns a function that runs this program's `skerry chaos` on the cluster in `dataDir`. */
 export function chaosOf(entry: string, dataDir: string, signal: AbortSignal): AutoscalingOptions['chaos'] {
   return (args) => promisify(execFile)(process.execPath, [entry, 'chaos', ...args, '--data', dataDir], { signal });
 }

@@ -6,14 +6,14 @@ import type { DevState } from './state-file.ts';
 import { nodeActions, type NodeAction } from './supervisor.ts';
 
 /**
- * An order to the supervisor of a dev cluster. `add` starts one more process, which waits to be made a member; `remove` ends one that is
- * no member any more.
+ * A request to the supervisor of a dev cluster. `add` starts a new process, which waits to be added as a member.
+ * `remove` stops a process that is no longer a member.
  */
 export type ControlOrder =
   | { readonly action: NodeAction | 'remove'; readonly node: string }
   | { readonly action: 'add'; readonly region: string };
 
-/** A node that was started, as `member add` wants to be told of it. */
+/** A started node, with the addresses that `member add` needs. */
 export interface StartedNode {
   readonly node: string;
   readonly peerUrl: string;
@@ -21,7 +21,7 @@ export interface StartedNode {
   readonly adminUrl: string;
 }
 
-/** `started`: by `add`. */
+/** `started` is set in the response to `add`. */
 export interface ControlAnswer {
   readonly started?: StartedNode;
 }
@@ -29,8 +29,8 @@ export interface ControlAnswer {
 const orderBytesMax = 4_096;
 
 /**
- * Takes orders from other terminals at a free port of the loopback interface. Whoever can read the state file has the
- * token; a page in a browser on this machine has not.
+ * Serves control requests from other terminals on a free loopback port. A request needs the token from the state file,
+ * so a web page in a local browser cannot send one.
  */
 export async function startControl(
   obey: (order: ControlOrder) => Promise<ControlAnswer>,
@@ -81,7 +81,7 @@ function sameToken(given: string, wanted: string): boolean {
   return a.length === b.length && timingSafeEqual(a, b);
 }
 
-/** Gives an order to the supervisor that wrote `state`; resolves when it was carried out. */
+/** Sends a request to the supervisor that wrote `state`, and resolves once it has been carried out. */
 export async function sendOrder(state: DevState, order: ControlOrder): Promise<ControlAnswer> {
   let response: Response;
   try {

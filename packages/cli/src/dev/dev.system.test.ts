@@ -50,7 +50,7 @@ describe('skerry dev', () => {
     expect(isAlive(pids[1]!)).toBe(false);
     expect(await runCli(['chaos', 'kill', 'region-2-1', '--data', folder.path], other)).toBe(2);
     expect(other.errors()).toBe('skerry: region-2-1 is not running\n');
-    // The fakes answer nobody, so there is nothing to wait for.
+    // The fake nodes never respond, so there is nothing to wait for.
     expect(await runCli(['chaos', 'restart', 'region-2-1', '--no-wait', '--data', folder.path], other)).toBe(0);
 
     const pidsAfter = pidsOf(readDevState(folder.path));
@@ -99,7 +99,7 @@ describe('skerry dev', () => {
     const first = testTerminal();
     const run = runDev(options(folder.path), first, parts(fakePrograms.obedient));
     await until(() => first.printed() !== '');
-    // The same process stands in for another one: pretend that its id is the parent's.
+    // Simulate another supervisor process by writing the parent's process id.
     const state = readDevState(folder.path)!;
     writeDevState(folder.path, { ...state, pid: process.ppid, born: birthOf(process.ppid)! });
     await expect(runDev(options(folder.path), testTerminal(), parts(fakePrograms.obedient))).rejects.toThrow(
@@ -225,7 +225,7 @@ describe('skerry dev', () => {
     };
     const order = (words: ControlOrder): Promise<ControlAnswer> => sendOrder(readDevState(folder.path)!, words);
     const end = await start();
-    // Two at once get a place each.
+    // Two concurrent requests each get their own node.
     const both = await Promise.all([1, 2].map(() => order({ action: 'add', region: 'region-1' })));
     expect(both.map(({ started }) => started)).toEqual(
       [2, 3].map((n) => ({
@@ -270,7 +270,7 @@ describe('skerry dev', () => {
     expect(states()).toEqual(['region-1-1 stopped', 'region-1-2 stopped', 'region-2-1 running']);
     expect(await chaos('start-region', 'region-1')).toBe(0);
     expect(states()).toEqual(['region-1-1 running', 'region-1-2 running', 'region-2-1 running']);
-    // Nodes that run are left alone.
+    // Running nodes are not restarted.
     await chaos('kill', 'region-1-1');
     const pids = pidsOf(readDevState(folder.path));
     expect(await chaos('start-region', 'region-1')).toBe(0);
@@ -285,7 +285,7 @@ describe('skerry dev', () => {
 });
 
 describe('skerry dev --link nats', () => {
-  /** A program called nats-server, in a folder to be put on PATH. */
+  /** Creates a fake `nats-server` in a directory that can be put on PATH. */
   function fakeNats(folder: string, program: string): string {
     writeFileSync(join(folder, 'nats-server'), `#!${process.execPath}\n${program}`, { mode: 0o755 });
     return folder;

@@ -39,22 +39,25 @@ import { isReadyByStatus, waitUntilReady } from './readiness.ts';
 import { birthOf, isRunning, readDevState, removeDevState, writeDevState, type DevState } from './state-file.ts';
 import { Supervisor, type SupervisorOptions } from './supervisor.ts';
 
-/** What tests replace: the program that is a node, and how a node is asked whether it is ready. */
+/** The parts that tests replace: the node program, and the readiness and membership queries. */
 export interface DevParts {
   readonly launch: (plan: readonly DevRegion[], options: DevOptions) => SupervisorOptions['launch'];
-  /** Asks whether a node serves and is linked to that many other regions. */
+  /** Checks whether a node is serving and is linked to `linkCount` other regions. */
   readonly isReady: (node: DevNode, linkCount: number, credentials: Credentials) => Promise<boolean>;
   readonly askMembers: AskMembers;
 }
 
-/** What a dev cluster leaves in its folder: data folders and logs of nodes and of NATS, and its state. */
+/**
+ * The entries that a dev cluster creates in its directory: data directories and logs of the nodes and NATS,
+ * certificates, and state files.
+ */
 const ownNames = /^(region-\d|nats|certs|dev\.json|base-port$|added-nodes\.json$)/;
-/** Whoever calls the nodes from this machine. */
+/** The name of the client certificate that local commands use. */
 const operator = 'operator';
 const readyTimeoutMs = 60_000;
 const stopGraceMs = 8_000;
 
-/** Runs a dev cluster until `terminal.interrupted`; resolves when no process of it is left. */
+/** Runs a dev cluster until `terminal.interrupted` aborts. Resolves once all its processes have exited. */
 export async function runDev(
   options: DevOptions & { readonly json: boolean; readonly open?: boolean; readonly scale?: Bounds },
   terminal: Terminal,
@@ -75,13 +78,13 @@ export async function runDev(
 
   const credentials = readCredentials([
     options.tls === true ? await makeCertificatesFor(nodes, { dataDir: options.dataDir, clients: [operator] }) : {},
-    // The nodes have these from this process.
+    // The nodes inherit these variables from this process.
     {
       accessToken:
         readSecret(terminal.env, 'SKERRY_ACCESS_TOKEN') || readSecret(terminal.env, 'SKERRY_BOOTSTRAP_TOKEN'),
     },
   ]);
-  // Here is who knows that no node of a region has ever run: they need not ask each other.
+  // The supervisor knows that no node of these regions has ever run, so the nodes can skip checking with each other.
   const made = new Set(regions.filter(isNew).flatMap((region) => region.nodes.map(({ name }) => name)));
   let control: DevState['control'] | null = null;
   const saveState = (): void => {
@@ -162,18 +165,18 @@ export async function runDev(
   return exitCode.valid;
 }
 
-/** What whoever calls the nodes shows. */
+/** The certificate files that local clients present. */
 function tlsOf({ tls, dataDir }: DevOptions): Pick<DevState, 'tls'> {
   return tls === true ? { tls: filesOf(certificateFolder(dataDir), operator) } : {};
 }
 
-/** Anew at each start, so that none ends. */
+/** Issues new certificates at each start, so that none expires. */
 async function makeCertificatesFor(
   nodes: readonly DevNode[],
   { dataDir, clients }: { readonly dataDir: string; readonly clients: readonly string[] },
 ): Promise<CredentialSettings> {
   const folder = certificateFolder(dataDir);
-  // It takes a while to load.
+  // Imported on demand, because it is slow to load.
   const { loopback, makeCertificates } = await import('../certs/folder.ts');
   const named = nodes.map(({ name, region }) => ({ cluster: devCluster, region, node: name, hosts: loopback }));
   await makeCertificates({ folder, nodes: named, clients, days: 365 });
@@ -185,7 +188,9 @@ function isNew({ nodes }: DevRegion): boolean {
   return nodes.every(({ dataDir }) => !existsSync(dataDir));
 }
 
-/** One dev cluster per folder; what a killed one left running is ended first. */
+/**
+ * Ensures that only one dev cluster runs in a directory, and kills the processes that a killed supervisor left behind.
+ */
 function takeOverFolder(dataDir: string, terminal: Terminal): void {
   const old = readDevState(dataDir);
   if (old === null) return;
@@ -264,7 +269,7 @@ function untilAborted(signal: AbortSignal): Promise<void> {
 
 const realParts: DevParts = { launch: launchServer, isReady: isReadyByStatus, askMembers: askMembersByStatus };
 
-/** This very program. */
+/** The entry script of this program. */
 const entry = fileURLToPath(new URL('../../bin/skerry.mjs', import.meta.url));
 
 function launchServer(regions: readonly DevRegion[], options: DevOptions): SupervisorOptions['launch'] {
@@ -274,7 +279,7 @@ function launchServer(regions: readonly DevRegion[], options: DevOptions): Super
   });
 }
 
-/** Flags of `skerry server` for one node. */
+/** The flags of `skerry server` for one node. */
 export function serverArguments(node: DevNode, regions: readonly DevRegion[], options: DevOptions): string[] {
   const members = regions.find(({ name }) => name === node.region)?.nodes ?? [];
   const others = members.filter(({ name }) => name !== node.name);

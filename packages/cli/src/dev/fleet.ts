@@ -2,7 +2,7 @@ import { CliError, exitCode } from '../exit-code.ts';
 import { readAdded, writeAdded } from './added-nodes.ts';
 import { planDevCluster, roomIn, type DevNode, type DevOptions, type DevRegion } from './layout.ts';
 
-/** The nodes of a dev cluster: those that it was started with, and those that were added since, in this run or an earlier one. */
+/** The nodes of a dev cluster: its initial nodes, and the nodes added in this run or an earlier one. */
 export class Fleet {
   readonly #options: DevOptions;
   #added: readonly string[];
@@ -18,7 +18,7 @@ export class Fleet {
     return this.#regions;
   }
 
-  /** The node that a region would get next; it is none of it before {@link add}. */
+  /** Plans the next node of a region. It is not part of the fleet until {@link add}. */
   next(region: string): DevNode {
     const found = this.#regions.find(({ name }) => name === region);
     if (found === undefined) {
@@ -35,7 +35,7 @@ export class Fleet {
     this.#change([...this.#added, name]);
   }
 
-  /** Of a node that was added. Throws for others: they are started each time. */
+  /** Returns an added node. Throws for an initial node, because initial nodes start with every run. */
   requireAdded(name: string): DevNode {
     const node = this.#regions.flatMap(({ nodes }) => nodes).find((each) => each.name === name);
     if (node === undefined) throw new CliError(`unknown node ${name}`, exitCode.refused);
@@ -46,7 +46,10 @@ export class Fleet {
     );
   }
 
-  /** Its folder stays: the others know the node by it, and would take one with another folder for a node that lost its disk. */
+  /**
+   * Keeps the node's data directory. Its peers identify the node by that directory, and would treat a new one as a lost
+   * disk.
+   */
   remove({ name }: DevNode): void {
     this.#change(this.#added.filter((other) => other !== name));
   }

@@ -11,12 +11,12 @@ export interface GrowthOptions {
   readonly supervisor: Supervisor;
   readonly askMembers: AskMembers;
   readonly credentials: Credentials;
-  /** Makes what a node needs before it starts. */
+  /** Creates whatever a node needs before it starts, such as its certificate. */
   readonly prepare: (node: DevNode) => Promise<unknown>;
   readonly onChange: () => void;
 }
 
-/** Starts processes that can be made members of a region, and ends those that are none any more, one order after the other. */
+/** Starts nodes that can then join a region, and stops nodes that have left it. Requests run one at a time. */
 export class Growth {
   readonly #options: GrowthOptions;
   #last: Promise<unknown> = Promise.resolve();
@@ -54,7 +54,7 @@ export class Growth {
     });
   }
 
-  /** Two at once would take the same place. */
+  /** Serializes changes, because two concurrent additions would pick the same node name and ports. */
   #inTurn(change: () => Promise<ControlAnswer>): Promise<ControlAnswer> {
     const done = this.#last.then(change);
     this.#last = done.catch(() => {});

@@ -5,17 +5,17 @@ import { CliError } from '../exit-code.ts';
 
 export type LinkKind = 'direct' | 'nats';
 
-/** What `skerry dev` was asked for. */
+/** The options of `skerry dev`. */
 export interface DevOptions {
-  /** Nodes of each region, in order: [5, 3, 1] is three regions. */
+  /** The number of nodes in each region: [5, 3, 1] means three regions. */
   readonly sizes: readonly number[];
   readonly link: LinkKind;
   readonly partitions: number;
-  /** Nodes that hold each partition; absent: all of the region. */
+  /** The replication factor. If absent, every node hosts every partition. */
   readonly replication?: number;
   readonly dataDir: string;
   readonly basePort: number;
-  /** All connections are encrypted, with certificates that are made for them. Default false. */
+  /** Encrypts all connections, with generated certificates. Default false. */
   readonly tls?: boolean;
   /** Every node also serves the etcd API, or the Consul API. Default false. */
   readonly etcd?: boolean;
@@ -33,9 +33,9 @@ export interface DevNode {
   readonly consulPort?: number;
   readonly dataDir: string;
   readonly logFile: string;
-  /** Absent: it speaks no TLS. */
+  /** Absent if the node does not use TLS. */
   readonly tls?: CertificateFiles;
-  /** It joined a region that was there; absent: it made the region with others. */
+  /** Set if the node joined an existing region, and absent if it was an initial member. */
   readonly isAdded?: true;
 }
 
@@ -47,12 +47,13 @@ export interface DevRegion {
 export const devCluster = 'skerry-dev';
 const host = '127.0.0.1';
 
-/** Ports of one region lie within 100, those of one node within 10: nine nodes per region fit. */
+/** Each region has a range of 100 ports and each node a range of 10, so nine nodes fit in a region. */
 const nodesMax = 9;
 
 /**
- * Region r, node n (both from 1) listens at base + 100·r + 10·n, +1 for peers, +2 for administration, +3 for etcd
- * and +4 for Consul. `added`: names of nodes beyond those that the options ask for.
+ * Assigns names, ports and paths to all nodes. Node n of region r (both from 1) listens at base + 100·r + 10·n for
+ * clients, +1 for peers, +2 for administration, +3 for etcd and +4 for Consul. `added` names the nodes that were added
+ * at run time.
  */
 export function planDevCluster(options: DevOptions, added: readonly string[] = []): DevRegion[] {
   requireInteger('--regions', options.sizes.length, 1, 99);
@@ -78,7 +79,7 @@ export function planDevCluster(options: DevOptions, added: readonly string[] = [
   });
 }
 
-/** Nodes that a region has room for beside those that it has. */
+/** The nodes that can still be added to a region. */
 export function roomIn({ name, nodes }: DevRegion, options: DevOptions): DevNode[] {
   const r = Number(name.replace('region-', ''));
   return range(nodesMax)
@@ -113,7 +114,7 @@ export function certificateFolder(dataDir: string): string {
   return resolve(dataDir, 'certs');
 }
 
-/** The letter that tells an encrypted address. */
+/** The URL scheme's suffix: `s` with TLS. */
 function s({ tls }: DevNode): string {
   return tls === undefined ? '' : 's';
 }
@@ -126,7 +127,7 @@ export function peerUrl(node: DevNode): string {
   return `ws${s(node)}://${host}:${node.peerPort}`;
 }
 
-/** Where the NATS server of a cluster with `--link nats` listens: below the ports of all regions. */
+/** The port of the NATS server with `--link nats`. It is below the ports of all regions. */
 export function natsPort(options: Pick<DevOptions, 'basePort'>): number {
   return options.basePort + 3;
 }

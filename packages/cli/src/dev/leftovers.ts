@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { isAlive, type DevNodeState, type DevState } from './state-file.ts';
 
 /**
- * Kills the nodes that a supervisor left behind which was itself killed. A node that runs notices that by itself and
- * stops; one that was paused cannot. A process is only taken for a node if its command line names that node and its
- * data folder, since process ids are used again. Returns the names of the killed.
+ * Kills the nodes that a killed supervisor left behind, and returns their names. A running node notices the
+ * supervisor's death and stops, but a paused node cannot. Process ids are reused, so a process is killed only if its
+ * command line has the node's name and data directory.
  */
 export function killLeftovers(state: DevState): string[] {
   const nodes = state.regions.flatMap((region) => region.nodes);
@@ -16,7 +16,7 @@ export function killLeftovers(state: DevState): string[] {
   return [...left.map((node) => node.name), ...killLeftNats(state)];
 }
 
-/** It knows nothing of the supervisor, so it goes on when that is killed. */
+/** `nats-server` does not watch the supervisor, so it keeps running when the supervisor is killed. */
 function killLeftNats({ nats }: DevState): string[] {
   if (nats === undefined || nats.pid === null || !isAlive(nats.pid)) return [];
   const words = wordsOf(nats.pid);
@@ -31,7 +31,7 @@ function isNode(pid: number, node: DevNodeState): boolean {
   return words.includes('server') && words.includes(node.name) && words.includes(dataDir);
 }
 
-/** The command line of a process; empty where it cannot be known: no /proc here, or it ended meanwhile. */
+/** The command line of a process. Empty if there is no /proc, or if the process has exited. */
 function wordsOf(pid: number): string[] {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');

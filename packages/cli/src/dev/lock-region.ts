@@ -7,8 +7,8 @@ const pollMs = 50;
 const waitMsMax = 30_000;
 
 /**
- * Makes the first region the lock region of all keys, unless the empty prefix has a rule from an earlier run, and waits until that is in
- * effect. Returns why it is not, or null.
+ * Makes the first region the lock region of all keys, unless the empty prefix has a rule from an earlier run, and waits
+ * until the rule is in effect. Returns null on success, or else the reason.
  */
 export async function assignDefaultLockRegion(
   { name, nodes }: DevRegion,

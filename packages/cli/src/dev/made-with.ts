@@ -2,10 +2,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CliError } from '../exit-code.ts';
 
-/** Stands in the data folder of a dev cluster, for good. Folders of earlier builds have none. */
+/**
+ * This file stays in the data directory of a dev cluster permanently. Directories of earlier versions do not have it.
+ */
 const fileName = 'base-port';
 
-/** Nodes know each other by their ports: where these are others than before, no region becomes ready, and none says why. */
+/**
+ * Throws if the base port has changed. Nodes know each other by their ports, so no region would become ready, and no
+ * error would explain why.
+ */
 export function requireSamePorts(dataDir: string, basePort: number): void {
   const known = read(join(dataDir, fileName));
   if (known === null || known === basePort) return;

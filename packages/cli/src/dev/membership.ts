@@ -4,14 +4,17 @@ import type { Credentials } from '../credentials.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import { adminUrl, type DevNode } from './layout.ts';
 
-/** The members of its region as a node knows them; null: it does not answer. */
+/** Returns the members of a node's region as that node knows them, or null if it does not respond. */
 export type AskMembers = (node: DevNode, credentials: Credentials) => Promise<readonly string[] | null>;
 
-/** Nodes hear of a change one after the other. */
+/** How long to wait for all nodes to learn of a membership change. */
 const patienceMs = 3_000;
 const pollIntervalMs = 50;
 
-/** Resolves when `others` agree that the node is no member. Throws {@link CliError} if they do not, or none of them answers. */
+/**
+ * Resolves when `others` agree that the node is not a member. Throws {@link CliError} if they do not, or if none of
+ * them responds.
+ */
 export async function requireNoMember(
   node: DevNode,
   others: readonly DevNode[],
@@ -39,14 +42,14 @@ export const askMembersByStatus: AskMembers = async (node, credentials) => {
     const response = await request(`${adminUrl(node)}/status`, { ...credentials, signal: AbortSignal.timeout(1_000) });
     const { regions } = (await response.json()) as NodeAnswer;
     const own = regions.find(({ state }) => state === 'self');
-    // A node that has only just begun knows nobody yet.
+    // A node that has just started does not know any members yet.
     return own === undefined || own.nodes.length === 0 ? null : own.nodes.map((member) => member.node);
   } catch {
     return null;
   }
 };
 
-/** What is read of a node's `/status`. */
+/** The part of a node's `/status` that is used here. */
 interface NodeAnswer {
   readonly regions: readonly { readonly state: string; readonly nodes: readonly { readonly node: string }[] }[];
 }

@@ -8,12 +8,12 @@ import type { DevState } from './state-file.ts';
 
 const program = 'nats-server';
 
-/** Debian puts it where not every user's PATH leads. */
+/** Debian installs `nats-server` in a directory that is not on every user's PATH. */
 const foldersBesidePath = ['/usr/sbin', '/usr/local/sbin'];
 
 /**
- * Where `nats-server` is: what SKERRY_NATS_SERVER names, else on PATH, else where systems put it. Throws
- * {@link CliError} where it is not.
+ * Finds `nats-server`: at `SKERRY_NATS_SERVER`, else on PATH, else in the system directories. Throws {@link CliError}
+ * if it is not found.
  */
 export function findNatsServer(
   env: Readonly<Record<string, string | undefined>>,
@@ -75,7 +75,7 @@ export class DevNats {
     return this.#process.stop(graceMs);
   }
 
-  /** Throws if it has ended by itself. */
+  /** Throws if the server has exited unexpectedly. */
   requireRunning(): void {
     if (this.#process.state !== 'crashed') return;
     throw new CliError(`${program} exited during startup.\nLast lines of ${this.#logFile}:\n${logTail(this.#logFile)}`);

@@ -1,13 +1,13 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync, renameSync, statSync } from 'node:fs';
 
-/** `stopped`: not started, or ended on request. `crashed`: ended by itself. */
+/** `stopped`: not started, or stopped on request. `crashed`: exited unexpectedly. */
 export type NodeState = 'running' | 'paused' | 'stopped' | 'crashed';
 
 export interface NodeExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** Somebody asked for it. */
+  /** The exit was requested. */
   readonly expected: boolean;
 }
 
@@ -19,19 +19,20 @@ export interface NodeProcessOptions {
   readonly onExit: (exit: NodeExit) => void;
 }
 
-/** A log that grew beyond this is put aside as `.1` at the next start. */
+/** A log larger than this is rotated to `.1` at the next start. */
 const logBytesMax = 16 * 1_024 * 1_024;
 
 /**
- * One node of the dev cluster as a process of its own, with its output in a file. Between the two runs an IPC channel
- * without messages: the child stops when it closes, so that no node outlives its supervisor, however that ended.
+ * One node of the dev cluster, run as a child process with its output in a log file. An IPC channel without messages
+ * connects it to the supervisor. The child stops when the channel closes, so no node outlives its supervisor, even a
+ * killed one.
  */
 export class NodeProcess {
   readonly name: string;
   readonly #options: NodeProcessOptions;
   #child: ChildProcess | null = null;
   #ended: Promise<void> = Promise.resolve();
-  /** Its end was asked for, so it is not a crash. */
+  /** A stop was requested, so the exit is not a crash. */
   #stopping = false;
   #paused = false;
   #state: NodeState = 'stopped';
@@ -45,7 +46,7 @@ export class NodeProcess {
     return this.#state;
   }
 
-  /** null while there is no process. */
+  /** Null while there is no process. */
   get pid(): number | null {
     return this.#child?.pid ?? null;
   }
@@ -71,26 +72,26 @@ export class NodeProcess {
         resolve();
       };
       child.once('exit', end);
-      // It could not be started at all; there will be no exit event.
+      // The process could not be spawned, so there will be no exit event.
       child.once('error', () => {
         if (child.pid === undefined) end(null, null);
       });
     });
   }
 
-  /** Ends the process at once (SIGKILL); resolves when it is gone. */
+  /** Kills the process (SIGKILL), and resolves when it has exited. */
   async kill(): Promise<void> {
     this.#stopping = true;
     this.#child?.kill('SIGKILL');
     await this.#ended;
   }
 
-  /** Asks the process to end (SIGTERM) and ends it by force if it has not after `graceMs`. */
+  /** Sends SIGTERM, and SIGKILL if the process has not exited after `graceMs`. */
   async stop(graceMs: number): Promise<void> {
     this.#stopping = true;
     const child = this.#child;
     if (child === null) return;
-    // A stopped process would see the SIGTERM only after it was continued.
+    // A paused process handles SIGTERM only after it is resumed.
     if (this.#paused) child.kill('SIGCONT');
     child.kill('SIGTERM');
     const timer = setTimeout(() => child.kill('SIGKILL'), graceMs);
@@ -120,7 +121,7 @@ function openLog(file: string): number {
   try {
     if (statSync(file).size > logBytesMax) renameSync(file, `${file}.1`);
   } catch {
-    // There is none yet.
+    // The log does not exist yet.
   }
   return openSync(file, 'a', 0o600);
 }

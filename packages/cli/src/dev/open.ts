@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { adminUrl, type DevRegion } from './layout.ts';
 
-/** Every node serves the console; the first one's address is told. */
+/** The console URL of the first node. Every node serves the console. */
 export function consoleUrl(regions: readonly DevRegion[]): string {
   const [first] = regions.flatMap(({ nodes }) => nodes);
   return first === undefined ? '' : `${adminUrl(first)}/`;
@@ -12,7 +12,7 @@ const openers: Partial<Record<NodeJS.Platform, readonly string[]>> = {
   win32: ['cmd', '/c', 'start', ''],
 };
 
-/** In the browser that this machine opens addresses with. That there is none is told, and no failure. */
+/** Opens a URL in the default browser. A failure is reported to `onProblem` and is not fatal. */
 export function openInBrowser(url: string, onProblem: (text: string) => void): void {
   const [command = '', ...args] = openers[process.platform] ?? ['xdg-open'];
   const child = spawn(command, [...args, url], { stdio: 'ignore', detached: true });

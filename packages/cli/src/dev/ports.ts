@@ -2,7 +2,7 @@ import { isPortFree } from '@skerry/sockets';
 import { CliError } from '../exit-code.ts';
 import { portsOf, type DevNode } from './layout.ts';
 
-/** Fails with the list of those that are taken unless every port of these nodes, and of `more`, is free. */
+/** Throws with a list of the ports in use, unless all ports of these nodes and those in `more` are free. */
 export async function requireFreePorts(nodes: readonly DevNode[], more: readonly number[] = []): Promise<void> {
   const ports = [...nodes.flatMap(portsOf), ...more];
   const free = await Promise.all(ports.map(isPortFree));

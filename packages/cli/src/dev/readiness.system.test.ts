@@ -7,7 +7,7 @@ import { waitUntilReady, type ReadinessOptions } from './readiness.ts';
 
 const timeoutMs = 200;
 
-/** One node, which is looked at every 50 ms; `onLook` says whether it is ready. */
+/** Waits for one node, which is polled every 50 ms. `onLook` returns whether it is ready. */
 async function wait(onLook: (count: number, logFile: string) => boolean): Promise<number> {
   using folder = temporaryFolder();
   const regions = planDevCluster({ sizes: [1], partitions: 1, dataDir: folder.path, basePort: 9_000, link: 'direct' });

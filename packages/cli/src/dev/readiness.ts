@@ -7,23 +7,25 @@ import { adminUrl, type DevNode, type DevRegion } from './layout.ts';
 
 export interface ReadinessOptions {
   readonly isRunning: (node: DevNode) => boolean;
-  /** The node answers consistent calls and has a link to every other region. */
+  /** True if the node serves consistent calls and has a link to every other region. */
   readonly isReady: (node: DevNode) => Promise<boolean>;
-  /** Without progress: no further node became ready, and none that is waited for wrote to its log. */
+  /**
+   * How long to wait without progress. Progress is another node becoming ready, or a pending node writing to its log.
+   */
   readonly timeoutMs: number;
   readonly onProgress?: (readyCount: number) => void;
   readonly signal: AbortSignal;
-  /** Called at every look; throws when waiting has become useless. */
+  /** Called at every poll. Throws to abandon the wait. */
   readonly check?: () => void;
 }
 
 const pollIntervalMs = 50;
-/** However much they write: so many times as long as without progress. */
+/** The overall limit, as a multiple of `timeoutMs`. It applies even if the nodes keep logging. */
 const timeoutsMax = 10;
 
 /**
- * Resolves when every region has a leader, every node that runs knows it, and all its links are up. Fails when too few
- * nodes of a region run, with the end of a log that says why, or when it takes too long.
+ * Resolves when every region has a leader, every running node knows it, and all links are up. Throws on timeout, or
+ * with the tail of a node's log if a region has lost its majority.
  */
 export async function waitUntilReady(regions: readonly DevRegion[], options: ReadinessOptions): Promise<void> {
   const nodes = regions.flatMap((region) => region.nodes);
@@ -75,7 +77,7 @@ export function logTail(file: string): string {
   }
 }
 
-/** Asks the node itself; `linkCount` is the number of other regions. */
+/** Queries the node's `/status`. `linkCount` is the number of other regions. */
 export async function isReadyByStatus(node: DevNode, linkCount: number, credentials: Credentials): Promise<boolean> {
   try {
     const response = await request(`${adminUrl(node)}/status`, { ...credentials, signal: AbortSignal.timeout(2_000) });
@@ -87,7 +89,7 @@ export async function isReadyByStatus(node: DevNode, linkCount: number, credenti
   }
 }
 
-/** What is read of a node's `/status`. */
+/** The part of a node's `/status` that is used here. */
 interface NodeAnswer {
   readonly partitions: readonly { readonly leader: string | null; readonly quorum: boolean }[];
   readonly synchronized?: boolean;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseBounds, Scaler } from './scaler.ts';
 
-/** What it does in so many looks at the same loads. */
+/** The scaler's decisions over `looks` samples of the same loads. */
 function decisions(scaler: Scaler, loads: readonly (number | null)[], looks: number): (string | null)[] {
   return Array.from({ length: looks }, () => scaler.decide(loads)).filter((decision) => decision !== null);
 }

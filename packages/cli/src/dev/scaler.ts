@@ -1,20 +1,22 @@
 import { InvalidArgumentError } from 'commander';
 
-/** How many nodes a region may have. */
+/** The minimum and maximum number of nodes in a region. */
 export interface Bounds {
   readonly min: number;
   readonly max: number;
 }
 
-/** Above this nodes are added. */
+/** A node is added when the average load exceeds this. */
 const busy = 0.7;
-/** One is taken away if the others would still be below this. Far from {@link busy}, or nodes would come and go. */
+/**
+ * A node is removed if the average load of the rest would stay below this. The gap to {@link busy} prevents flapping.
+ */
 const idle = 0.4;
-/** It has to be so for a while: a load comes in bursts. */
+/** The number of consecutive samples needed for a decision, because load comes in bursts. */
 const busyLooks = 3;
 const idleLooks = 12;
 
-/** Decides how many nodes a region has by their loads, each from 0 to 1. It is asked again and again, at equal distances. */
+/** Decides when to add or remove a node, from the nodes' loads (0 to 1). Call it at regular intervals. */
 export class Scaler {
   readonly #bounds: Bounds;
   #busyLooks = 0;
@@ -24,7 +26,10 @@ export class Scaler {
     this.#bounds = bounds;
   }
 
-  /** What to do now; null: nothing. `loads`: of all nodes; null of one that does not answer, which is no time for changes. */
+  /**
+   * Returns the next action, or null for none. `loads` has one entry per node, and null for a node that did not
+   * respond. Nothing changes while a node is unresponsive.
+   */
   decide(loads: readonly (number | null)[]): 'add' | 'remove' | null {
     const known = loads.filter((load) => load !== null);
     const sum = known.reduce((all, load) => all + load, 0);
@@ -34,13 +39,13 @@ export class Scaler {
     this.#busyLooks = isBusy ? this.#busyLooks + 1 : 0;
     this.#idleLooks = isIdle ? this.#idleLooks + 1 : 0;
     if (this.#busyLooks < busyLooks && this.#idleLooks < idleLooks) return null;
-    // What comes of it shows only after a while.
+    // Add a cooldown, because a change takes a while to affect the load.
     this.#busyLooks = this.#idleLooks = -busyLooks;
     return isBusy ? 'add' : 'remove';
   }
 }
 
-/** `3..7`, for a command line. */
+/** Parses a range such as `3..7`. */
 export function parseBounds(text: string): Bounds {
   const [, min, max] = /^([1-9])\.\.([1-9])$/.exec(text) ?? [];
   if (min === undefined || max === undefined || min > max)

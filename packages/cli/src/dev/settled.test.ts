@@ -5,7 +5,7 @@ import type { DevState } from './state-file.ts';
 
 type States = Readonly<Record<string, NodeState>>;
 
-/** Two regions of three nodes, all running unless said otherwise. */
+/** Two regions of three nodes, all running unless `states` overrides that. */
 function cluster(states: States = {}): DevState {
   const nodeOf = (name: string): DevState['regions'][number]['nodes'][number] => ({
     name,

@@ -4,12 +4,12 @@ import type { Credentials } from '../credentials.ts';
 import { CliError } from '../exit-code.ts';
 import type { DevNodeState, DevState } from './state-file.ts';
 
-/** What is read of a node's `/status`. */
+/** The part of a node's `/status` that is used here. */
 export interface NodeAnswer {
-  /** Why it serves nobody yet; an older node does not tell. */
+  /** Why the node is not serving yet. Earlier versions do not report it. */
   readonly notReady?: string | null | undefined;
   readonly connectedPeers: readonly string[];
-  /** Nodes of its region, and regions, that it refuses. */
+  /** The peers (`cut`) and regions (`cutRegions`) that the node rejects because of an injected fault. */
   readonly cut: readonly string[];
   readonly cutRegions: readonly string[];
   readonly links: readonly { readonly region: string; readonly up: boolean }[];
@@ -23,8 +23,8 @@ export interface NodeAnswer {
 export type Answers = ReadonlyMap<string, NodeAnswer | null>;
 
 /**
- * What `name` lacks to do its work, as far as it can be had: what was ended, paused or cut off is not waited for. null: nothing.
- * `answers` are those of all nodes that run.
+ * Returns why the node `name` has not recovered yet, or null if it has. Nodes and links that were deliberately killed,
+ * paused or partitioned are not waited for. `answers` has the status of every running node.
  */
 export function whatIsMissing(state: DevState, name: string, answers: Answers): string | null {
   const region = state.regions.find(({ nodes }) => nodes.some((node) => node.name === name));
@@ -39,7 +39,7 @@ export function whatIsMissing(state: DevState, name: string, answers: Answers): 
   const isMajority = (inReach.length + 1) * 2 > region.nodes.length;
   if (isMajority && !own.partitions.every(({ leader, quorum }) => leader !== null && quorum))
     return `${name} has no leader`;
-  // One that is rebuilt has all data before the others count on it.
+  // A rebuilding node remains a learner until it has all data.
   if (own.partitions.some(({ learners }) => learners.includes(name))) return `${name} is not a voter yet`;
   const down = own.links.find((link) => !link.up && isRegionInReach(state, { name, region: link.region }, answers));
   return down === undefined ? null : `${name} has no link to ${down.region}`;
@@ -56,7 +56,7 @@ function isRegionInReach(
   return nodes.some((node) => answers.get(node.name)?.cutRegions.includes(home) === false);
 }
 
-/** Either side may refuse the other: one that was restarted has forgotten it. */
+/** Checks both sides, because a restarted node forgets the cut. */
 function isCut(answers: Answers, [a, b]: readonly [string, string]): boolean {
   return answers.get(a)?.cut.includes(b) === true || answers.get(b)?.cut.includes(a) === true;
 }
@@ -79,7 +79,10 @@ export interface SettledOptions {
   readonly onMissing: (missing: string) => void;
 }
 
-/** Resolves when nothing is missing at `names`: null. Where that takes too long, to what is missing. Throws when one of them ends. */
+/**
+ * Resolves to null once all of `names` have recovered, or to the remaining problem on timeout. Throws if one of them
+ * crashes.
+ */
 export async function untilSettled(
   readState: () => DevState | null,
   names: readonly string[],

@@ -43,7 +43,7 @@ function logged(node: DevNode, line: string): () => boolean {
   return () => readFileSync(node.logFile, 'utf8').includes(line);
 }
 
-/** The letter that Linux shows for a process: T is stopped. */
+/** The state letter that Linux shows for a process. T means stopped. */
 function processState(pid: number): string | undefined {
   return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.[0];
 }

@@ -3,8 +3,8 @@ import type { DevNode } from './layout.ts';
 import { NodeProcess, type NodeExit, type NodeState } from './node-process.ts';
 
 /**
- * What can be done to nodes of a dev cluster. `kill` is SIGKILL; `restart` also starts what was killed or crashed;
- * `rebuild` is a restart that sets the data aside and fetches all from the peers.
+ * The actions on the nodes of a dev cluster. `kill` sends SIGKILL. `restart` also starts a killed or crashed node.
+ * `rebuild` is a restart that moves the data aside and copies it from the peers.
  */
 export const nodeActions = ['kill', 'restart', 'rebuild', 'pause', 'resume'] as const;
 export type NodeAction = (typeof nodeActions)[number];
@@ -12,15 +12,15 @@ export type NodeAction = (typeof nodeActions)[number];
 export interface SupervisorOptions {
   /** The program that runs a node and its arguments. */
   readonly launch: (node: DevNode) => { readonly command: string; readonly args: readonly string[] };
-  /** A node ended that nobody asked to. It is not started again: a crash must be seen. */
+  /** Called when a node exits unexpectedly. The node is not restarted, so that the crash is noticed. */
   readonly onCrash: (node: DevNode, exit: NodeExit) => void;
-  /** The state of some node changed. */
+  /** Called when the state of a node changes. */
   readonly onChange: () => void;
   /** How long a node may take to stop before it is killed. */
   readonly stopGraceMs: number;
 }
 
-/** Runs the processes of a dev cluster and does to them what is asked. */
+/** Runs the processes of a dev cluster, and stops, restarts or pauses them on request. */
 export class Supervisor {
   readonly #processes = new Map<string, NodeProcess>();
   readonly #options: SupervisorOptions;
@@ -30,25 +30,25 @@ export class Supervisor {
     for (const node of nodes) this.#take(node);
   }
 
-  /** Starts one more. */
+  /** Starts an additional node. */
   add(node: DevNode): void {
     this.#take(node).start();
     this.#options.onChange();
   }
 
-  /** Stops it and knows it no more. */
+  /** Stops a node and forgets it. */
   async remove(name: string): Promise<void> {
     await this.#find(name).stop(this.#options.stopGraceMs);
     this.#processes.delete(name);
   }
 
-  /** `extraArgs`: for this start alone. */
+  /** `extraArgs` apply only to this start. */
   startAll(extraArgs: (name: string) => readonly string[] = () => []): void {
     for (const [name, node] of this.#processes) node.start(extraArgs(name));
     this.#options.onChange();
   }
 
-  /** Stops all nodes at once; resolves when no process is left. */
+  /** Stops all nodes concurrently, and resolves when all have exited. */
   async stopAll(): Promise<void> {
     await Promise.all([...this.#processes.values()].map((node) => node.stop(this.#options.stopGraceMs)));
   }
@@ -58,7 +58,10 @@ export class Supervisor {
     return { state: node.state, pid: node.pid };
   }
 
-  /** Resolves when it is done, for `restart` when the new process was started. Throws {@link CliError} if it cannot be. */
+  /**
+   * Resolves when the action is complete; for `restart`, when the new process has been spawned. Throws {@link CliError}
+   * if the action is not possible.
+   */
   async act(action: NodeAction, name: string): Promise<void> {
     const node = this.#find(name);
     switch (action) {

@@ -5,8 +5,8 @@ type Path = readonly (string | number)[];
 type Container = Record<string | number, unknown>;
 
 /**
- * Makes `draft` equal to `wanted` with as few changes as it can tell, so that they merge with what others change
- * meanwhile: keys are compared one by one, lists by their equal beginning and end, and a text is changed where it differs.
+ * Makes `draft` equal to `wanted` with few changes, so that they merge with concurrent edits. Objects are compared by
+ * key, lists by their common prefix and suffix, and strings are changed only where they differ.
  */
 export function applyJson(draft: JsonObject, wanted: JsonObject, text: TextEdits, path: Path = []): void {
   for (const key of Object.keys(draft)) if (!Object.hasOwn(wanted, key)) delete draft[key];
@@ -50,7 +50,7 @@ function applyList(
   else if (replacing > paired) draft.splice(start + paired, 0, ...wanted.slice(start + paired, start + replacing));
 }
 
-/** As JSON, where the order of keys says nothing. */
+/** JSON equality, which ignores the order of keys. */
 function isSame(a: unknown, b: unknown): boolean {
   if (Array.isArray(a) || Array.isArray(b)) {
     return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, i) => isSame(item, b[i]));
@@ -60,7 +60,7 @@ function isSame(a: unknown, b: unknown): boolean {
   return keys.length === Object.keys(b).length && keys.every((key) => Object.hasOwn(b, key) && isSame(a[key], b[key]));
 }
 
-/** A whole number is the same as number and as bigint; 0 and -0 are two. */
+/** An integer equals the same value as a bigint. 0 and -0 differ. */
 function isSameScalar(a: unknown, b: unknown): boolean {
   return Object.is(a, b) || (typeof a === 'bigint' && a === wholeOf(b)) || (typeof b === 'bigint' && b === wholeOf(a));
 }
@@ -69,7 +69,7 @@ function wholeOf(value: unknown): bigint | null {
   return typeof value === 'number' && Number.isInteger(value) ? BigInt(value) : null;
 }
 
-/** Not a value of Automerge's own, such as a date, which JSON does not have. */
+/** True for a plain object, but not for Automerge's non-JSON values such as dates. */
 function isObject(value: unknown): value is JsonObject {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   const prototype: unknown = Object.getPrototypeOf(value);

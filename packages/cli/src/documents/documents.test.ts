@@ -11,7 +11,7 @@ function edited(draft: JsonObject, ...edits: readonly string[]): unknown {
   return draft;
 }
 
-/** Counts what is written into an object and what is below it. */
+/** Records the writes to an object and its descendants. */
 function counted(value: unknown, writes: string[], path = ''): unknown {
   if (typeof value !== 'object' || value === null) return value;
   for (const [key, child] of Object.entries(value))
@@ -29,7 +29,7 @@ function counted(value: unknown, writes: string[], path = ''): unknown {
 }
 
 describe('making a document read as given JSON', () => {
-  // A real draft refuses this name; the plain one of these tests would take it for its prototype.
+  // A real draft rejects this name, and the plain object in these tests would treat it as its prototype.
   const json = fc.jsonValue({ maxDepth: 3 }).filter((value) => !JSON.stringify(value).includes('"__proto__":'));
   const object = fc.dictionary(fc.constantFrom('a', 'b', 'c'), json, { maxKeys: 3 });
 

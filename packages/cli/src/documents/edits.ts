@@ -4,7 +4,7 @@ import { parseJson } from '../json.ts';
 
 type Step = string | number;
 
-/** One edit as it stands on the command line; see {@link parseEdit}. */
+/** One edit from the command line. See {@link parseEdit}. */
 export type Edit = { readonly path: readonly Step[] } & (
   | { readonly action: 'assign'; readonly value: unknown }
   | { readonly action: 'append'; readonly value: unknown }
@@ -13,8 +13,9 @@ export type Edit = { readonly path: readonly Step[] } & (
 );
 
 /**
- * `PATH=TEXT`, `PATH:=JSON`, `PATH[]=TEXT` or `PATH[]:=JSON` (append to a list), `PATH[FROM:TO]=TEXT` (in place of these
- * characters of a text). A path is `name.name[0]`; a name with other characters stands as `["any.name"]`.
+ * Parses `PATH=TEXT`, `PATH:=JSON`, `PATH[]=TEXT` or `PATH[]:=JSON` (append to a list), or `PATH[FROM:TO]=TEXT`
+ * (replace a range of a string). A path has the form `name.name[0]`. A name with special characters is written as
+ * `["any.name"]`.
  */
 export function parseEdit(text: string): Edit {
   const reader = new PathReader(text);
@@ -40,7 +41,7 @@ export function parseDelete(text: string): Edit {
   return { path, action: 'delete' };
 }
 
-/** Throws a CliError, which leaves the document as it was, where the path leads nowhere. */
+/** Applies one edit. Throws a `CliError`, which leaves the document unchanged, if the path does not exist. */
 export function applyEdit(draft: Record<string, unknown>, edit: Edit, text: TextEdits): void {
   const where = pathText(edit.path);
   if (edit.action === 'append') {
@@ -78,7 +79,7 @@ function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** With `make`, objects that are missing on the way are made. */
+/** Returns the container of the path's last step. With `make`, creates missing objects along the path. */
 function parentOf(draft: Record<string, unknown>, path: readonly Step[], make: boolean): unknown {
   let at: unknown = draft;
   for (const step of path.slice(0, -1)) {

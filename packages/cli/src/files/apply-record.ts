@@ -4,20 +4,24 @@ import { ByteGate } from './byte-gate.ts';
 import { forEachLimited } from './pool.ts';
 import type { StoredKey } from './records.ts';
 
-/** What the calls of one import have in common. */
+/** The options shared by all calls of one import. */
 export type ApplyOptions = ReadOptions & WriteOptions;
 
-/** Elements of sets that may be under way at a time in one import: with as many keys, less than what a client may have open. */
+/**
+ * The maximum number of set elements in flight in one import. Together with as many keys, it stays below a client's
+ * limit on open requests.
+ */
 const elementsMax = 512;
 
-/** For all keys of one import. */
+/** Creates the limiter that all keys of one import share. */
 export function elementGate(): ByteGate {
   return new ByteGate(elementsMax);
 }
 
 /**
- * Makes a key hold what an export says. Values that merge are changed by what differs, so that an import can be repeated and what
- * others add meanwhile stays. A document takes in the changes that it lacks. False: a call timed out.
+ * Writes an exported value to its key. For a mergeable type, writes only the difference, so that an import can be
+ * repeated and concurrent additions survive. A document merges the changes that it lacks. Returns false if a call timed
+ * out.
  */
 export async function applyStored(
   db: Database,
@@ -33,7 +37,8 @@ export async function applyStored(
   const { valid, view } = await db.read(key, stored.type, options);
   if (!valid) return false;
   const changes = (await cliType(stored.type)).changesTo(stored, view);
-  // An empty set is made by two changes of one element; all others are of different ones, in any order.
+  // An empty set is created by adding and removing one element, in that order. The changes of any other set concern
+  // different elements, so they can run concurrently.
   if (stored.type !== 'set' || stored.elements.length === 0) {
     for (const change of changes) if (!(await db.update(key, change, options)).valid) return false;
     return true;

@@ -1,4 +1,4 @@
-/** Lets so many bytes through at a time, in order of asking; what is larger than that goes alone. */
+/** A weighted FIFO semaphore that limits the bytes in flight. A request larger than the limit runs alone. */
 export class ByteGate {
   readonly #bytesMax: number;
   #bytes = 0;
@@ -8,7 +8,7 @@ export class ByteGate {
     this.#bytesMax = bytesMax;
   }
 
-  /** Runs `work` once there is room for `bytes`, which it takes up until it ends. */
+  /** Runs `work` once there is room for `bytes`, and holds that room until it finishes. */
   async through<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     if (this.#waiting.length > 0 || !this.#fits(bytes))
       await new Promise<void>((resolve) => this.#waiting.push({ bytes, go: resolve }));

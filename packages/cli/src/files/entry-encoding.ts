@@ -47,7 +47,7 @@ export class EncodingEvidence {
     return !this.#areValuesBase64;
   }
 
-  /** The cause of the doubt and the flags that settle it, the more likely one first. */
+  /** Explains the ambiguity and lists the flags that resolve it, the more likely one first. */
   get advice(): string {
     const plain = '--plain to store them as they are';
     switch (this.likely) {

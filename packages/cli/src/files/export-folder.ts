@@ -10,7 +10,7 @@ import { cannotWrite } from './output-file.ts';
 import type { Copy, Skipped } from './report.ts';
 import { SyncManifest } from './sync-manifest.ts';
 
-/** For their owner alone: what is in a store are often passwords. */
+/** Only the owner has access, because stored values often include passwords. */
 const fileMode = 0o600;
 const folderMode = 0o700;
 
@@ -23,16 +23,16 @@ interface ExportOptions {
 
 type Problem = Omit<Skipped, 'name'>;
 
-/** Writes one file below a folder for each key that is a path. */
+/** Exports to a directory: one file for each key that is a valid relative path. */
 export class ExportFolder {
   readonly #folder: string;
   readonly #overwrite: boolean;
   readonly #copy: Copy;
-  /** Folders that are there, and surely below ours. */
+  /** Directories that exist and are verified to be inside the export directory. */
   readonly #known = new Set<string>();
   readonly #root: string;
   readonly #manifest: SyncManifest | null;
-  /** Of another type than the register: kv import makes registers of them. */
+  /** The number of exported values that are not registers. `kv import` would turn them into registers. */
   typed = 0;
 
   constructor(folder: string, { overwrite, syncPrefix, copy }: ExportOptions) {
@@ -87,7 +87,7 @@ export class ExportFolder {
     this.#manifest?.save();
   }
 
-  /** `path`: the key without its prefix. */
+  /** `path` is the key without its prefix. */
   async write(path: string, { key, value, view }: ListPage['entries'][number]): Promise<void> {
     const content = value ?? (view === undefined ? null : await contentOf(view));
     if (content === null) return;
@@ -100,7 +100,7 @@ export class ExportFolder {
     if (view !== undefined) this.typed++;
   }
 
-  /** null: written. Otherwise why not. */
+  /** Returns null if the file was written, or else the reason for skipping it. */
   async #write(path: string, value: Uint8Array): Promise<Problem | null> {
     if (this.#manifest !== null && isManifestPath(path)) return { reason: '--sync uses this file name' };
     const target = join(this.#folder, path);
@@ -155,7 +155,10 @@ export class ExportFolder {
     return way !== '..' && !way.startsWith(`..${sep}`);
   }
 
-  /** In one step, so that nobody reads half a file, and a link is replaced rather than written through. */
+  /**
+   * Replaces a file atomically, so that no reader sees a partial file, and a symbolic link is replaced instead of
+   * followed.
+   */
   async #replace(target: string, value: Uint8Array): Promise<void> {
     const beside = join(this.#folder, `.skerry-export-${process.pid}`);
     try {
@@ -192,7 +195,7 @@ async function holds(path: string, value: Uint8Array): Promise<boolean> {
   }
 }
 
-/** A text says why there is none. */
+/** Returns the file content for a value, or an error message as a string. */
 async function contentOf(view: Shown): Promise<Uint8Array | string> {
   try {
     if (view.type === 'counter' || view.type === 'flag') return Buffer.from(`${await shownText(view)}\n`);
@@ -208,7 +211,10 @@ function reasonOf(problem: string | null): { readonly reason: string } | null {
   return problem === null ? null : { reason: problem };
 }
 
-/** Keys are any text: one with `..` in it must not write elsewhere. */
+/**
+ * Returns why a path is unsafe, or null. Keys are arbitrary text, and a key with `..` must not write outside the
+ * directory.
+ */
 export function pathProblem(path: string): string | null {
   const parts = path.split('/');
   if (path.includes('\0')) return 'its name contains a NUL character';

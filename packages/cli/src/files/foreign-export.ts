@@ -24,7 +24,7 @@ export interface ForeignExport {
 interface ForeignEntry extends Entry {
   readonly lease: unknown;
   readonly flags: unknown;
-  /** Null if a filter has removed the fields that tell etcd from Consul, and both from plain text. */
+  /** Null if a filter has removed the fields that distinguish etcd, Consul and plain text. */
   readonly encoding: EntryEncoding | null;
 }
 

@@ -1,9 +1,9 @@
-/** Where the recipes keep locks and leaderships. */
+/** The keys in which the recipes store locks and elections. */
 const holdKey = /^skerry\/(?:lock|election)\//;
 
 /**
- * Why neither an import nor a restoration writes this key; null: they do. A lock or a leadership hangs on the lease of its holder.
- * From a copy it would come back without one: nobody would ever let go of it, and who holds it by now would lose it.
+ * Returns why an import or a restore must skip this key, or null. A lock or election key is attached to its holder's
+ * lease. Restored without a lease, it would never be released, and the current holder would lose it.
  */
 export function holdReason(key: string): string | null {
   return holdKey.test(key) ? 'a lock or election key, which only its holder may write' : null;

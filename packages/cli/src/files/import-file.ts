@@ -19,11 +19,11 @@ export interface FileImport {
   readonly concurrency: number;
   readonly withLeased: boolean;
   readonly encoding: EntryEncoding | undefined;
-  /** Of the file, for progress; null: not known. */
+  /** The file's size, for progress output, or null if it is unknown. */
   readonly totalBytes: number | null;
 }
 
-/** The values in flight, which is less than a client may have open. */
+/** The limit on value bytes in flight. It is below the client's own limit. */
 const bytesMax = 16 * 1_024 * 1_024;
 
 interface Sized extends StoredKey {
@@ -39,7 +39,7 @@ export async function importFile(
   const spinner = new Spinner(terminal);
   /** Stops reading after a failure, because the writer of a pipe may be slow. */
   const over = new AbortController();
-  /** The last write of each key that is under way: of two lines for one key the later one counts. */
+  /** The last write in flight for each key. Writes of one key are chained, so that the later line wins. */
   const underWay = new Map<string, Promise<void>>();
   const elements = elementGate();
   const apply = async ({ key, stored, bytes }: Sized): Promise<void> => {

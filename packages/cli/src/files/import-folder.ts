@@ -13,19 +13,22 @@ import { countOf, Spinner, type Copy, type Skipped } from './report.ts';
 
 export interface FolderImport extends WalkOptions {
   readonly call: WriteOptions;
-  /** Also files that are not UTF-8. */
+  /** Includes files that are not UTF-8. */
   readonly bytes: boolean;
-  /** Larger files are not wanted; absent: those that no cluster takes by default are skipped, and missing. */
+  /**
+   * Larger files are skipped without an error. If absent, files above the nodes' default limit are skipped, and the
+   * import counts as incomplete.
+   */
   readonly maxBytes: number | undefined;
   readonly concurrency: number;
 }
 
-/** What nodes take unless their limits are raised. */
+/** The nodes' default limit on the size of a value. */
 export const maxBytesDefault: number = 512 * 1_024;
-/** Values under way at a time: less than what a client may have open, however large files may be. */
+/** The limit on value bytes in flight. It stays below the client's own limit, however large the files are. */
 const bytesMax = 32 * 1_024 * 1_024;
 
-/** Sets a key for each file below a folder. */
+/** Sets a key for each file under a directory. */
 export async function importFolder(
   folder: string,
   { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: Copy },
@@ -91,7 +94,7 @@ async function readContent(
   } catch (error) {
     return { name, reason: readProblem(error) };
   }
-  // It may have grown since.
+  // The file may have grown since the `stat`.
   if (value.length > (maxBytes ?? maxBytesDefault)) return tooLarge(name, value.length, maxBytes);
   if (!bytes && utf8Decode(value) === null) return { name, reason: 'not UTF-8 (use --bytes to include it)' };
   return { value };

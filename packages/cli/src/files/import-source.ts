@@ -21,18 +21,19 @@ export interface SourceOptions {
 
 /** Enough for the longest key as base64, and the field after it. */
 const headBytes = 8_192;
-/** Such an export is one JSON document, which is checked whole before the first write. */
+/** A Consul or etcd export is one JSON document, which is fully validated before the first write. */
 const foreignBytesMax = 256 * 1_024 * 1_024;
 
 /** Yields the keys of an export by Skerry, Consul or etcd. The content determines the format, compression and encoding. */
 export async function* keysIn(input: Chunks, options: SourceOptions): AsyncGenerator<StoredKey> {
-  // One complete line is enough, so that the lines of a slow pipe are imported as they come.
+  // One complete line is enough, so that the lines of a slow pipe are imported as they arrive.
   const isEnough = (head: Buffer): boolean => head.length >= headBytes || head.includes('}\n') || head.includes('}\r');
   const { head, all } = await peek(asUtf8(decompressed(input)), isEnough);
   rejectArchive(head);
   const start = head.toString('utf8', 0, headBytes);
   const [first = '{'] = start.trimStart();
-  // The reader of lines explains UTF-16 without a byte-order mark, which has a null byte beside the first character.
+  // UTF-16 without a byte-order mark has a null byte next to the first character. Leave it to the line reader, which
+  // explains the problem.
   const isLines = first === '{' || head.subarray(0, 2).includes(0);
   if (isForeignExport(start)) yield* foreignKeys(await readForeign(all, options.encoding), options);
   else if (!isLines)
@@ -85,11 +86,11 @@ function* ifWanted(foreign: ForeignKey, { copy, withLeased }: SourceOptions): Ge
   else yield { key, stored: storedRegister(value, flags) };
 }
 
-/** Lines are imported as they arrive, so a doubt about their encoding can only end in a warning. */
+/** Lines are imported as they arrive, so an ambiguous encoding can only produce a warning. */
 async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerator<StoredKey> {
   const { copy, encoding } = options;
   const evidence = new EncodingEvidence();
-  /** An export has begun and not ended. */
+  /** True between an export's begin and end markers. */
   let isOpen = false;
   let last = 0;
   try {

@@ -2,13 +2,13 @@ import { TextDecoder } from 'node:util';
 import { utf8Decode, utf8Encode, withoutMark } from '@skerry/base';
 import { peek } from './decompress.ts';
 
-/** A line without its end, and its number, from 1. */
+/** A line without its terminator, and its number, counted from 1. */
 export interface Line {
   readonly number: number;
   readonly text: string;
 }
 
-/** Wrong input, with the line that it stands in. */
+/** Invalid input, with its line number. */
 export class LineError extends Error {
   override readonly name = 'LineError';
 
@@ -17,17 +17,23 @@ export class LineError extends Error {
   }
 }
 
-/** The largest value as base64 is far smaller: what has no line ends is no file of lines, and must not fill the memory. */
+/** Far larger than the largest value in base64. It keeps a file without newlines from filling memory. */
 const lineBytesMax = 64 * 1_024 * 1_024;
 const lineFeed = 10;
 
-/** Lines as people save them: with or without a byte-order mark, with any line end or none at the last one; empty ones are left out. */
+/**
+ * Splits input into lines. Accepts a byte-order mark, any line terminator, and a last line without one. Skips blank
+ * lines.
+ */
 export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Line> {
   let number = 0;
-  /** Of a line that has not ended. */
+  /** The chunks of the current, incomplete line. */
   let parts: Uint8Array[] = [];
   let length = 0;
-  /** Several where lines end with CR alone, which JSON never has within. */
+  /**
+   * Finishes the current line. Returns several lines if the terminator is a bare CR, which never occurs inside a JSON
+   * line.
+   */
   const ended = (): Line[] => {
     number++;
     const texts = textOf(Buffer.concat(parts), number).split('\r');
@@ -58,7 +64,7 @@ function textOf(bytes: Uint8Array, number: number): string {
       number,
       'contains null bytes (possibly UTF-16 without a byte order mark); save the file as UTF-8',
     );
-  // Also in the middle: where one file was put behind another one.
+  // A byte-order mark can also occur mid-file, where two files were concatenated.
   return withoutMark(text);
 }
 
@@ -76,7 +82,7 @@ function utf16Decoder([first, second]: Uint8Array): TextDecoder | null {
   return first === 0xfe && second === 0xff ? new TextDecoder('utf-16be', { fatal: true }) : null;
 }
 
-/** Without a chunk: the end. */
+/** Without a chunk, flushes the decoder. */
 function decode(decoder: TextDecoder, chunk?: Uint8Array): string {
   try {
     return decoder.decode(chunk, { stream: chunk !== undefined });

@@ -3,12 +3,12 @@ import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { CliError } from '../exit-code.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Where an export in lines goes. */
+/** The destination of an export or a backup. */
 export interface Output {
   readonly write: (text: string | Uint8Array) => Promise<void>;
-  /** All was written. */
+  /** Completes the output after the last write. */
   readonly end: () => Promise<void>;
-  /** It will not be whole: nothing is left of it where that can be. */
+  /** Abandons an incomplete output, and deletes it if possible. */
   readonly giveUp: () => Promise<void>;
 }
 
@@ -23,14 +23,14 @@ export function terminalOutput(terminal: Terminal): Output {
   };
 }
 
-/** A file for its owner alone, which has its name once it is whole. */
+/** Writes a file that only its owner can read. The file gets its final name only once it is complete. */
 export async function fileOutput(path: string, overwrite: boolean): Promise<Output> {
   const kind = statSync(path, { throwIfNoEntry: false });
   if (kind?.isDirectory() === true)
     throw new CliError(`${path} is a directory; specify a file, or - for standard output`);
   if (kind?.isFile() === true && !overwrite)
     throw new CliError(`${path} already exists; use --overwrite to replace it`);
-  // A pipe or a device has no other name.
+  // A pipe or a device cannot be written under a temporary name.
   const isFile = kind === undefined || kind.isFile();
   const unfinished = isFile ? `${path}.unfinished` : path;
   const file = await opened(unfinished, isFile).catch((error: unknown) => {
@@ -64,7 +64,7 @@ async function opened(path: string, isFile: boolean): Promise<FileHandle> {
   return open(path, isFile ? 'wx' : 'w', 0o600);
 }
 
-/** With the name that was given, and the reason in words. */
+/** Builds an error with the path that the user gave and a readable reason. */
 export function cannotWrite(path: string, error: unknown): CliError {
   const { code, message } = error as NodeJS.ErrnoException;
   const reasons: Readonly<Record<string, string>> = {

@@ -1,15 +1,15 @@
 export interface PoolOptions<Item> {
-  /** Items under way at a time. */
+  /** The maximum number of items in flight. */
   readonly limit: number;
-  /** The same in bytes, by what `bytesOf` says; one item is always let through. */
+  /** The maximum number of bytes in flight, as measured by `bytesOf`. One item is always allowed. */
   readonly bytesMax?: number;
   readonly bytesOf?: (item: Item) => number;
   readonly signal: AbortSignal;
 }
 
 /**
- * Runs `work` on every item, so many at a time, started in order. After a failure or once `signal` is aborted nothing more is
- * started; what runs is waited for, then the first failure is thrown.
+ * Runs `work` on every item in order, with limited concurrency. After a failure or an abort, starts nothing more, waits
+ * for the running work, and then throws the first failure.
  */
 export async function forEachLimited<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,

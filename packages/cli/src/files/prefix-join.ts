@@ -1,10 +1,12 @@
 import { visible } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** Other separators than a slash are deliberate, as in `app:`, `app.` or `app-`. */
+/** Separators other than a slash are deliberate, as in `app:`, `app.` or `app-`. */
 const separatorAtEnd = /[^\p{Letter}\p{Number}\p{Mark}]$/u;
 
-/** Returns a function that takes each name after `prefix`, and warns at the first one that runs into the prefix. */
+/**
+ * Returns a function to call with each name that follows `prefix`. It warns once if no separator lies between the two.
+ */
 export function joinChecker(prefix: string, terminal: Terminal): (name: string) => void {
   let isSettled = prefix === '' || separatorAtEnd.test(prefix);
   return (name) => {

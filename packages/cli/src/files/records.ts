@@ -3,7 +3,7 @@ import { isFlags, valueTypes, type FieldKinds, type ValueType } from '@skerry/pr
 import type { ListPage } from '../database.ts';
 import { shownType } from '../shown.ts';
 
-/** What of a view is kept: not what only says how it came about. */
+/** The field kinds of a view that an export keeps. The other kinds only describe how the value came about. */
 interface Kept {
   readonly bytes: Uint8Array;
   readonly byteStrings: readonly Uint8Array[];
@@ -12,7 +12,7 @@ interface Kept {
 }
 type Views = { readonly [Type in Exclude<ValueType, 'document' | 'register'>]: (typeof valueTypes)[Type]['view'] };
 
-/** What a key holds, whole. */
+/** The complete value of a key, as an export or a backup stores it. */
 export type Stored =
   | {
       [Type in keyof Views]: { readonly type: Type } & {
@@ -21,7 +21,7 @@ export type Stored =
         ]: Kept[Views[Type][Name] & keyof Kept];
       };
     }[keyof Views]
-  /** `flags`: Consul's, in decimal. They are absent if they are 0. */
+  /** `flags` are Consul's flags, in decimal. They are absent if they are 0. */
   | { readonly type: 'register'; readonly value: Uint8Array; readonly flags?: string }
   /** Automerge changes, with the history that lets them merge. */
   | { readonly type: 'document'; readonly changes: Uint8Array };
@@ -35,10 +35,10 @@ export interface StoredKey {
 export type ExportLine =
   | { readonly kind: 'begin' }
   | ({ readonly kind: 'key' } & StoredKey)
-  /** Without it the export was cut off. */
+  /** An export without this line is truncated. */
   | { readonly kind: 'end' };
 
-/** Of the lines, not of what is in them: a reader of another format is refused. */
+/** The version of the line format, not of the values. An export in any other format is refused. */
 const format = 1;
 
 /** A line with a field named "flags" would be taken for Consul's format, whose values are base64. */
@@ -48,14 +48,14 @@ export function storedRegister(value: Uint8Array, flags: string | undefined): St
   return flags === undefined || flags === '0' ? { type: 'register', value } : { type: 'register', value, flags };
 }
 
-/** Flags in decimal, from a JSON number or string. `name` is the field's, for the error. */
+/** Converts a JSON number or string to flags in decimal. `name` is the field's name, for the error message. */
 export function toFlags(value: unknown, name: string): string {
   const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value);
   if (isExact && isFlags(String(value))) return String(value);
   throw new Error(`"${name}" must be an unsigned 64-bit integer`);
 }
 
-/** What an entry of a listing with values holds; null: it went meanwhile. */
+/** Converts an entry of a listing with values. Returns null if the key was deleted meanwhile. */
 export function storedOf({ value, view, flags }: ListPage['entries'][number]): Stored | null {
   if (value !== null) return storedRegister(value, flags);
   if (view === undefined) return null;
@@ -63,13 +63,16 @@ export function storedOf({ value, view, flags }: ListPage['entries'][number]): S
   return { type: 'document', changes: Buffer.concat(view.chunks) };
 }
 
-/** What its values take. */
+/** The total size of the value's byte strings. */
 export function storedBytes(stored: Stored): number {
   const parts = Object.values(stored).flat() as readonly unknown[];
   return parts.reduce<number>((bytes, part) => bytes + (part instanceof Uint8Array ? part.length : 0), 0);
 }
 
-/** One JSON object on one line. Bytes that are no text stand as base64, under a name that says so. */
+/**
+ * Formats one JSON object on one line. Bytes that are not UTF-8 are written as base64, in a field whose name ends in
+ * `Base64`.
+ */
 export function formatLine(line: ExportLine): string {
   switch (line.kind) {
     case 'begin':
@@ -114,7 +117,7 @@ function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64');
 }
 
-/** Reads the JSON value of a line. Throws an Error that says what is wrong with it, and what to do. */
+/** Parses the JSON value of a line. Throws an Error that describes the problem and the remedy. */
 export function lineOf(line: unknown): ExportLine {
   if (typeof line !== 'object' || line === null) throw new Error('expected a JSON object with a "key" field');
   const fields = new Map(Object.entries(line));
@@ -145,7 +148,7 @@ function markOf(fields: ReadonlyMap<string, unknown>): ExportLine {
 
 type Fields = Map<string, unknown>;
 
-/** Takes what it reads out of `fields`. */
+/** Removes the fields that it reads from `fields`. */
 function storedFrom(type: unknown, fields: Fields): Stored {
   if (!isType(type))
     throw new Error(`unknown type ${JSON.stringify(type)}; the types are ${Object.keys(valueTypes).join(', ')}`);

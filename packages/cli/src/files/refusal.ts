@@ -1,7 +1,7 @@
 import type { SkerryError } from '@skerry/client';
 import { isTypedError } from '../exit-code.ts';
 
-/** What is wrong with one key, whatever becomes of the others. */
+/** Errors that concern only one key, so the import can continue with the others. */
 const ofOneKey: ReadonlySet<SkerryError['code']> = new Set<SkerryError['code']>([
   'BAD_REQUEST',
   'KEY_EMPTY',
@@ -14,7 +14,7 @@ const ofOneKey: ReadonlySet<SkerryError['code']> = new Set<SkerryError['code']>(
   'UPGRADE_FIRST',
 ]);
 
-/** Why a cluster does not take this key; null: the error is another one, and concerns all. */
+/** Returns why the cluster rejected this key, or null if the error concerns the entire import. */
 export function refusalOf(error: unknown): { readonly reason: string; readonly kind: string } | null {
   if (isTypedError(error) && error.code === 'SCHEMA_VIOLATION' && error.definite) {
     // The detail names the key, so a summary by kind lists each violation.
@@ -23,7 +23,7 @@ export function refusalOf(error: unknown): { readonly reason: string; readonly k
   }
   if (!isTypedError(error) || !ofOneKey.has(error.code)) return null;
   const { message } = error;
-  // Many that are too large are one reason, which names the limit and its setting.
+  // Drop the size, so that all oversized values are counted under one reason, which names the limit and its setting.
   return { reason: message, kind: message.replace(/ \d+ bytes, the limit/, ' more bytes, the limit') };
 }
 

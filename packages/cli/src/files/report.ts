@@ -9,7 +9,7 @@ export type { Skipped };
 /** An unfinished import names this many of its keys, unless it is verbose. */
 const namesShownMax = 5;
 
-/** What an import or an export has done so far. */
+/** Tracks and reports the progress of an import or an export. */
 export class Copy {
   readonly #done: 'imported' | 'exported';
   readonly #skipped: Skipped[] = [];
@@ -52,7 +52,7 @@ export class Copy {
     this.#skipped.push(skipped);
   }
 
-  /** What was not asked for is no loss. */
+  /** Records an item that was excluded on purpose. Unlike `skip`, it does not affect the exit code. */
   leaveOut(skipped: Skipped): void {
     this.#leftOut.push(skipped);
   }
@@ -62,8 +62,8 @@ export class Copy {
   }
 
   /**
-   * The sum on standard output; on standard error how much was skipped for which reason, or with `verbose` each by its name. With
-   * JSON all of it in one document. The exit code says whether something is missing.
+   * Prints the totals to standard output. Standard error gets the skipped items, counted by reason or, with `verbose`,
+   * listed by name. JSON output has everything in one document. The exit code shows whether anything is missing.
    */
   print(
     terminal: Terminal,
@@ -125,7 +125,7 @@ function listed(what: string, all: readonly Skipped[]): string {
   return all.map(({ name, reason }) => `${what} ${visible(name)}: ${visible(reason)}\n`).join('');
 }
 
-/** The most frequent reason first. */
+/** Counts the items by reason, the most frequent first. */
 function counted(what: string, all: readonly Skipped[]): string {
   const counts = new Map<string, number>();
   for (const { reason, kind = reason } of all) counts.set(kind, (counts.get(kind) ?? 0) + 1);
@@ -141,7 +141,7 @@ export function countOf(count: number, what: string): string {
 
 const spinnerEveryMs = 100;
 
-/** A line on standard error that says what is under way; nothing when that is no terminal. */
+/** A progress line on standard error. Prints nothing unless that is a terminal. */
 export class Spinner {
   readonly #terminal: Terminal;
   #shownMs = Number.NEGATIVE_INFINITY;

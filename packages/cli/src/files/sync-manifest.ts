@@ -50,7 +50,7 @@ export class SyncManifest {
     this.#own.set(path, new Set(this.#own.get(path)).add(sha256));
   }
 
-  /** Forgets the earlier contents of a file that now has `content`. */
+  /** Forgets the earlier contents of a file whose current content is `content`. */
   confirm(path: string, content: Uint8Array): void {
     this.#own.set(path, new Set([hashOf(content)]));
   }

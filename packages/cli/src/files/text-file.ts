@@ -2,7 +2,7 @@ import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { isWellFormed, readProblem, readText } from '@skerry/base';
 import { parseJson } from '../json.ts';
 
-/** A file's text as people save it; see `readText`. Throws an Error that names no path. */
+/** Reads a text file in any encoding that `readText` accepts. Errors do not include the path. */
 export function readTextFile(path: string, bytesMax?: number): string {
   let bytes: Uint8Array;
   try {
@@ -31,16 +31,19 @@ function readStart(path: string, count: number): Uint8Array {
 
 export const settingsBytesMax: number = 1_024 * 1_024;
 
-/** The JSON object in a file of settings. Throws an Error that names no path. */
+/** Reads the JSON object in a settings file. Errors do not include the path. */
 export function readSettingsFile(path: string): Record<string, unknown> {
   return settingsIn(parseJson(readTextFile(path, settingsBytesMax)), 'a JSON object');
 }
 
-/** `value`, if it is `what` it must be, and all of its texts are whole. */
+/**
+ * Returns `value` if it is an object whose strings are all well-formed Unicode. `what` describes the expected content,
+ * for the error message.
+ */
 export function settingsIn(value: unknown, what: string): Record<string, unknown> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error(`must contain ${what}`);
   const half = halfPairIn(value, []);
-  // As part of a path it would name another file than the one that was meant.
+  // In a path, an unpaired surrogate would name a different file than intended.
   if (half !== null) throw new Error(`${half} contains an unpaired surrogate, such as half of an emoji`);
   return value as Record<string, unknown>;
 }

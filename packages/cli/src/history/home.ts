@@ -1,6 +1,8 @@
 import type { Session } from '../command.ts';
 
-/** History calls never fail over, so without this a command would wait in silence for a home region that is down. */
+/**
+ * History calls never fail over, so without this message a command would wait silently for a home region that is down.
+ */
 export function reportIfHomeIsDown({ db, terminal }: Session): void {
   const [home, connected] = [db.home(), db.region()];
   if (connected === null || connected === home) return;

@@ -1,30 +1,32 @@
 import { hasInEnvironment, listProcesses, type ListedProcess } from './processes.ts';
 
 export interface TreeOptions {
-  /** The process that was started; its descendants belong to it. null: it is unknown. */
+  /** The command's first process, or null if it is unknown. Its descendants belong to the command. */
   readonly root: number | null;
-  /** The process group that the command was started in. It is also that of whoever started it. */
+  /** The process group in which the command was started. The command shares it with its caller. */
   readonly group: number;
-  /** `NAME=value` in the environment of the command: tells its processes in the group from others there. */
+  /** A `NAME=value` entry in the command's environment, which distinguishes its processes from others in the group. */
   readonly mark: string;
   readonly list?: () => readonly ListedProcess[];
 }
 
 /**
- * All processes of a command. `sh -c 'backup & wait'` passes no signal on, so the shell alone cannot be asked to end: its
- * `backup` would run on. A group of its own would take the terminal from the command (passwords, Ctrl-Z), so it has none, and its
- * processes are found by their parents and, where those have ended, by {@link TreeOptions.mark}.
+ * Tracks all processes of a command. Signaling only the first process is not enough: `sh -c 'backup & wait'` does not
+ * forward signals, so `backup` would keep running.
+ *
+ * A separate process group would detach the command from the terminal (password prompts, Ctrl-Z). Processes are
+ * therefore found through their parents or, if those have exited, through {@link TreeOptions.mark}.
  */
 export class CommandTree {
   readonly #options: TreeOptions;
-  /** What belonged to it at some time, and when that began: ids are given anew. */
+  /** The start time of each process that has ever belonged to the command, by process id. It detects reused ids. */
   readonly #known = new Map<number, string>();
 
   constructor(options: TreeOptions) {
     this.#options = options;
   }
 
-  /** Those that run. */
+  /** Returns the ids of the command's running processes. */
   look(): number[] {
     const { root, group, mark, list = listProcesses } = this.#options;
     const all = list().filter(({ pid }) => pid !== process.pid);
@@ -43,15 +45,17 @@ export class CommandTree {
 }
 
 export interface EndOptions {
-  /** After this long, what still runs is ended by force (SIGKILL). */
+  /** Processes that still run after this long get SIGKILL. */
   readonly graceMs: number;
-  /** Aborted: by force at once. */
+  /** If aborted, sends SIGKILL immediately. */
   readonly force?: AbortSignal;
 }
 
 const lookEveryMs = 25;
 
-/** Asks all processes of a command to end (SIGTERM), those too that it starts meanwhile; resolves when none is left. */
+/**
+ * Sends SIGTERM to all processes of a command, including those that it starts meanwhile. Resolves when all have exited.
+ */
 export async function endTree(tree: CommandTree, { graceMs, force }: EndOptions): Promise<void> {
   const told = new Set<number>();
   const forceAtMs = performance.now() + graceMs;
@@ -61,7 +65,7 @@ export async function endTree(tree: CommandTree, { graceMs, force }: EndOptions)
       if (isForced) send(pid, 'SIGKILL');
       else if (!told.has(pid)) {
         send(pid, 'SIGTERM');
-        // One that is stopped (Ctrl-Z) hears of it only when it goes on.
+        // A stopped process (Ctrl-Z) handles SIGTERM only after it is resumed.
         send(pid, 'SIGCONT');
       }
       told.add(pid);
@@ -70,11 +74,11 @@ export async function endTree(tree: CommandTree, { graceMs, force }: EndOptions)
   }
 }
 
-/** What has ended meanwhile, or is another user's, is let be: the latter is waited for. */
+/** Ignores a process that has exited or belongs to another user. The caller keeps waiting for the latter. */
 function send(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // Told above.
+    // See the comment above.
   }
 }

@@ -10,20 +10,21 @@ export interface Guarded extends Pick<TreeOptions, 'group' | 'mark'> {
 export interface Guard {
   /** Names the command's first process. Until then, the guard finds the command by its mark. */
   readonly started: (root: number) => void;
-  /** The command has ended, or nobody minds any more that it runs. */
+  /** Stops the guard, because the command has exited or may keep running. */
   readonly dismiss: () => void;
 }
 
 /**
- * Starts a process that ends a command when this one is gone without a word (SIGKILL, no memory left): its lock is free soon after,
- * and the next holder must not find the command at work. Call it before the command starts, because this process can die at any time.
+ * Starts a watchdog process that terminates the command if this process dies abruptly (SIGKILL, out of memory). The
+ * lock expires soon after, and the command must not still be running when the next holder starts. Call this before the
+ * command starts, because this process can die at any time.
  */
 export function startGuard(guarded: Guarded): Guard {
   const entry = fileURLToPath(new URL('../../bin/lock-guard.mjs', import.meta.url));
-  // Out of reach of what ends this process and its group.
+  // Detached, so that signals to this process and its group do not reach the guard.
   const child = spawn(process.execPath, [entry], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   child.unref();
-  // Without it the command runs as well as with it.
+  // The command can run without a guard, so ignore errors.
   child.on('error', () => {});
   child.stdin.on('error', () => {});
   // The pipe keeps these lines for the guard, however long it takes to start.
@@ -38,7 +39,7 @@ export function startGuard(guarded: Guarded): Guard {
   };
 }
 
-/** The guard's own program: waits until its input ends. */
+/** The guard's main function. Waits until its input closes, and then terminates the command unless it was dismissed. */
 export async function guard(input: NodeJS.ReadableStream): Promise<void> {
   let guarded: Guarded | null = null;
   let tree: CommandTree | null = null;
@@ -47,7 +48,7 @@ export async function guard(input: NodeJS.ReadableStream): Promise<void> {
     if (guarded === null) guarded = JSON.parse(line) as Guarded;
     else {
       tree = new CommandTree({ ...guarded, root: Number(line) });
-      // Whoever has this id later is somebody else.
+      // Record the process's start time immediately, because its id may be reused later.
       tree.look();
     }
   }

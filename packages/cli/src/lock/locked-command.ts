@@ -4,21 +4,21 @@ import { startGuard } from './guard.ts';
 import { listProcesses } from './processes.ts';
 
 export interface LockedCommandOptions extends StartOptions {
-  /** One of `env`, whose value no other command has. */
+  /** The name of a variable in `env` whose value is unique to this command. */
   readonly markName: string;
-  /** Aborted: the command is to end (SIGTERM, and SIGKILL after `graceMs`). */
+  /** If aborted, the command gets SIGTERM, and SIGKILL after `graceMs`. */
   readonly stop: AbortSignal;
-  /** Aborted: it must end at once (SIGKILL). */
+  /** If aborted, the command gets SIGKILL immediately. */
   readonly kill: AbortSignal;
   readonly graceMs: number;
-  /** The same where this process is gone: nobody renews the lock then. */
+  /** The grace period if this process dies, after which nothing renews the lock. */
   readonly orphanGraceMs: number;
 }
 
 /**
- * Runs a command that must not run longer than this process wants it to, and resolves to its exit code. When it was told to
- * end, nothing of it is left then, however many processes it is; also where this process itself is ended by force, soon after.
- * What a command that ended by itself has left in the background runs on.
+ * Runs a command that must not outlive the lock, and resolves to its exit code. After `stop` or `kill`, it resolves
+ * only when all of the command's processes have exited. If this process is killed, the guard terminates them soon
+ * after. Background processes of a command that exits by itself keep running.
  */
 export async function runLockedCommand(
   words: readonly string[],
@@ -33,11 +33,11 @@ export async function runLockedCommand(
   }
   guard.started(child.pid);
   const tree = new CommandTree({ ...what, root: child.pid });
-  // Now, while its first process surely has this id.
+  // Scan immediately, while this id certainly belongs to the command's first process.
   tree.look();
   let ended = Promise.resolve();
   const end = (): void => {
-    // Where the system does not tell its processes, the first of them must do.
+    // If the system cannot list processes, kill at least the first one.
     if (tree.look().length === 0) child.kill('SIGKILL');
     ended = endTree(tree, { graceMs, force: kill });
   };

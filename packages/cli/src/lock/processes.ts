@@ -6,13 +6,13 @@ export interface ListedProcess {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** When it began, in words of the system: with the id it names one process for ever. */
+  /** The start time, in the system's format. Together with the id, it identifies a process uniquely. */
   readonly born: string;
 }
 
 /**
- * All that run on this machine; none where the system does not tell. What has ended and was not asked for its exit code yet runs
- * no more.
+ * Lists the running processes of this machine, excluding zombies. Returns an empty list if the system cannot provide
+ * one.
  */
 export function listProcesses(): ListedProcess[] {
   try {
@@ -23,7 +23,7 @@ export function listProcesses(): ListedProcess[] {
   }
 }
 
-/** null: it has ended, or may not be seen. */
+/** Returns null if the process has exited or is not visible. */
 function readStat(pid: number): ListedProcess | null {
   let stat: string;
   try {
@@ -31,7 +31,7 @@ function readStat(pid: number): ListedProcess | null {
   } catch {
     return null;
   }
-  // The name of the program stands in parentheses and may hold anything, spaces and parentheses too.
+  // The program name is in parentheses and may contain anything, including spaces and parentheses.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const [state = '', parent, group] = fields;
   if (hasEnded(state)) return null;
@@ -51,7 +51,10 @@ function hasEnded(state: string): boolean {
   return state.startsWith('Z') || state.startsWith('X');
 }
 
-/** Whether a process was begun with this in its environment (`NAME=value`). Only Linux tells; elsewhere false. */
+/**
+ * Whether a process was started with this `NAME=value` entry in its environment. Always false on systems other than
+ * Linux.
+ */
 export function hasInEnvironment(pid: number, entry: string): boolean {
   try {
     return readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0').includes(entry);

@@ -15,7 +15,7 @@ export interface StoredLogin extends LoginTokens {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A refresh has ended long before this, so the lock's holder must have been killed. */
+/** A refresh takes far less than this, so the owner of an older lock must have been killed. */
 const lockStaleMs = 30_000;
 const lockPollMs = 25;
 

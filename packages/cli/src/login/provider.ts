@@ -16,7 +16,7 @@ const timeoutSeconds = 10;
 const tlsAdvice = 'tls.ca or --tls-ca';
 const issuerAdvice = 'skerry access issuer set --ca-file';
 
-/** A login in the browser that has begun. */
+/** A browser login in progress. */
 export interface Authorization {
   readonly url: URL;
   readonly state: string;

@@ -12,13 +12,13 @@ export interface LockAssignment {
 /** An eviction during an outage must not wait long for its preview. */
 const timeoutMs = 2_000;
 
-/** The command that makes the assignment, as a shell takes it. */
+/** The shell command that makes the assignment. */
 export function assignCommand({ prefix, region }: LockAssignment): string {
   const word = /^[\w./@:+-]+$/.test(prefix) ? prefix : `'${prefix.replaceAll("'", `'\\''`)}'`;
   return visible(`skerry lock-region set ${prefix.startsWith('-') ? '-- ' : ''}${word} ${region}`);
 }
 
-/** The prefixes whose lock region is `region`; null: the connected region cannot list its rules. */
+/** The prefixes whose lock region is `region`, or null if the connected region cannot list its rules. */
 export async function lockPrefixesOf({ db, terminal }: Session, region: RegionId): Promise<string[] | null> {
   try {
     const rules = await db.lockRegions({ blocking: false, timeoutMs, signal: terminal.interrupted });
@@ -29,7 +29,7 @@ export async function lockPrefixesOf({ db, terminal }: Session, region: RegionId
   }
 }
 
-/** The lines of an eviction's preview that say how to move these prefixes to `successor`. */
+/** The lines of an eviction's preview that explain how to move these prefixes to `successor`. */
 export function reassignmentText(prefixes: readonly string[] | null, successor: RegionId): string {
   if (prefixes === null) return '  Whether it is a lock region is unknown; see skerry lock-region ls.\n';
   if (prefixes.length === 0) return '';

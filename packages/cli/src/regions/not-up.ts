@@ -10,7 +10,7 @@ interface Described extends Partial<NodeStatus> {
   readonly linkError?: string | null;
 }
 
-/** Asks every node of every region that is not evicted, and names everything that is not up yet. */
+/** Queries every node of every region that is not evicted, and lists everything that is not up yet. */
 export async function notUp(regions: readonly RegionStatus[], asking: Asking): Promise<string[]> {
   const problems = regions.flatMap(({ region, state, nodes }) => {
     if (state === 'evicted') return [];

@@ -2,7 +2,7 @@ import { locate, type Asking } from '../admin.ts';
 import type { Session } from '../command.ts';
 import { isTypedError } from '../exit-code.ts';
 
-/** After `region add`: names the nodes of the connected region whose settings name no other region. */
+/** After `region add`: warns about the nodes of the connected region whose settings list no other region. */
 export async function warnOfUnnamedRegions({ db, terminal }: Session, added: string, asking: Asking): Promise<void> {
   const regions = await db.regions({ signal: terminal.interrupted }).catch((error: unknown) => {
     // The region has been added whatever else went wrong.

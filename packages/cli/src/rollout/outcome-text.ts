@@ -46,7 +46,7 @@ function endingText(outcome: RolloutOutcome): string {
   return `${state}: changed ${countOf(keyCount, 'key')}, after ${countOf(selected, 'instance')} ran the change${raced}`;
 }
 
-/** Only a report shows that an instance is back. */
+/** An instance counts as reverted only once it has reported that. */
 function returnedText({ selected, returned }: RolloutOutcome): string {
   const [first = ''] = returned;
   if (returned.length === selected)

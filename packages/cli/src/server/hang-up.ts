@@ -1,8 +1,8 @@
 import { closeSync, openSync } from 'node:fs';
 
 /**
- * SIGHUP has two meanings. Supervisors ask a service to read its settings anew; the system tells whoever ran in a terminal that
- * this is gone.
+ * Handles both meanings of SIGHUP: a supervisor requests a reload of the settings (`reload`), or the controlling
+ * terminal has closed (`gone`). Returns a function that removes the handler.
  */
 export function onHangUp({ reload, gone }: { readonly reload: () => void; readonly gone: () => void }): () => void {
   const hadTerminal = hasTerminal();

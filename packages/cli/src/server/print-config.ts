@@ -2,7 +2,7 @@ import { describeConfig, type ServerConfig } from '@skerry/server';
 import { formatTable } from '../output.ts';
 import { secretSettings } from '../secret-variables.ts';
 
-/** Where settings may come from; the first that has one wins. */
+/** The sources of settings, in order of precedence. */
 export interface ConfigOrigins {
   readonly flags: Readonly<Record<string, unknown>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -10,7 +10,7 @@ export interface ConfigOrigins {
   readonly fileName: string;
 }
 
-/** In place of a secret. */
+/** The placeholder for a secret. */
 export const hidden = '…';
 
 interface Row {
@@ -20,10 +20,10 @@ interface Row {
   readonly reloads: boolean;
 }
 
-/** Every setting as the node would use it, and where it comes from. */
+/** Formats every setting with its effective value and its source. */
 export function configTable(config: ServerConfig, { flags, environment, file, fileName }: ConfigOrigins): string {
   const rows = describeConfig().flatMap(({ field, flag, environment: variable, reloads, parts }): Row[] => {
-    // Who may look at the settings need not be who may do everything.
+    // Hide the bootstrap token: a user who may view the settings must not gain full access.
     const value: unknown = field === 'bootstrapToken' && config[field] !== null ? hidden : config[field];
     const given = [
       ...(flags[field] === undefined ? [] : [{ from: flag, value: flags[field] }]),
@@ -34,7 +34,7 @@ export function configTable(config: ServerConfig, { flags, environment, file, fi
       ...(file[field] === undefined ? [] : [{ from: fileName, value: file[field] }]),
     ];
     if (parts.length === 0) return [{ name: field, value, from: given[0]?.from ?? 'default', reloads }];
-    // Of these each source may have some, by name.
+    // Each part of a compound setting can come from a different source.
     return parts.map(({ name, ...part }) => ({
       name: `${field}.${name}`,
       value: Reflect.get(value as object, name) as unknown,
@@ -50,7 +50,7 @@ export function configTable(config: ServerConfig, { flags, environment, file, fi
   ]);
 }
 
-/** As text they are written `name=value,name=value`. */
+/** Whether a source sets the part `name`. As text, parts are written `name=value,name=value`. */
 function names(source: unknown, name: string): boolean {
   if (typeof source === 'string') return source.split(',').some((part) => part.split('=')[0]?.trim() === name);
   return typeof source === 'object' && source !== null && Object.hasOwn(source, name);

@@ -5,12 +5,12 @@ import { openStorage, retireFolder, StorageOpenError } from '@skerry/storage-lmd
 import type { Database } from '../database.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 
-/** The living nodes of the region, as far as a rebuild needs them. */
+/** Connects to the running nodes of the region for a rebuild. */
 export interface RebuildPeers {
   connect(signal: AbortSignal): Promise<Database>;
 }
 
-/** Moves what the folder holds aside; null if there was nothing. */
+/** Moves the contents of the data directory aside, and returns their new path. Returns null if there was no data. */
 export function setDataAside(folder: string): string | null {
   try {
     return retireFolder(folder);
@@ -21,8 +21,8 @@ export function setDataAside(folder: string): string | null {
 }
 
 /**
- * Gives the empty folder a new identity and has the members take it in place of the old one. What the node then starts
- * with is a member that joins: it must not make a cluster of its own from the list of voters it was once made with.
+ * Gives the empty data directory a new identity, and has the members accept it in place of the old one. The returned
+ * configuration joins the region, because the node must not bootstrap a new cluster from its original list of voters.
  */
 export async function rebuildNode(
   config: ServerConfig,

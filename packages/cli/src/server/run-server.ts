@@ -8,20 +8,23 @@ import { stopSignal } from './stop-signal.ts';
 
 export interface RunServerOptions {
   readonly terminal: Terminal;
-  /** Set the data aside first and have the members replace this node by its next life; null: start on what is there. */
+  /**
+   * If set, moves the data aside first and rejoins the region under a new identity. If null, starts with the existing
+   * data.
+   */
   readonly rebuild: RebuildPeers | null;
-  /** What this start alone is told. */
+  /** The recovery mode for this start only, such as `--sole-survivor`. */
   readonly order: StartOrder | null;
-  /** Reads the settings anew. */
+  /** Reloads the settings. */
   readonly readConfig: () => Promise<ServerConfig>;
   /** The command line that would rebuild this node, for the operator to copy. */
   readonly rebuildHint: string;
 }
 
-/** How much longer than a planned stop may take until the process ends anyhow. */
+/** The time beyond `stopMsMax` after which the process exits even if the shutdown is incomplete. */
 const stopGraceMs = 2_000;
 
-/** Said before it is done. */
+/** The warning that is printed before a start in each recovery mode. */
 const givenUp: Record<StartOrder, string> = {
   newRegion:
     'is creating the region without checking whether it exists on other voters; data that only unreachable ' +
@@ -32,7 +35,7 @@ const givenUp: Record<StartOrder, string> = {
     'ready, omit --restored from later starts',
 };
 
-/** Runs a node until it is told to stop or cannot go on; resolves to the exit code of its process. */
+/** Runs a node until it is stopped or fails, and resolves to the exit code of its process. */
 export async function runServer(config: ServerConfig, options: RunServerOptions): Promise<number> {
   const { terminal } = options;
   const stop = stopSignal(terminal.interrupted);
@@ -45,7 +48,7 @@ export async function runServer(config: ServerConfig, options: RunServerOptions)
       stop,
       rebuilding: options.rebuild !== null,
       order: options.order,
-      // How the node began is not what changed in its settings.
+      // Keep `join` and `bootstrap` as they were at startup, so that a reload does not see them as changed.
       readConfig: async () => ({
         ...(await options.readConfig()),
         join: effective.join,
@@ -141,7 +144,7 @@ function runUntilStopped(
     starting.then((server) => {
       if (rebuilding) reportCatchUp(server, terminal, ends);
       const stopNow = (): void => {
-        // A disk that hangs must not keep the process from ending.
+        // A stalled disk must not keep the process from exiting.
         setTimeout(() => {
           resolve(exitCodes.storageFailed);
         }, config.stopMsMax + stopGraceMs).unref();
@@ -158,7 +161,7 @@ function runUntilStopped(
 
 const catchUpPollMs = 500;
 
-/** Says how far the node has come until it has what its leaders had committed. */
+/** Reports a rebuild's progress until the node has applied everything that its leaders have committed. */
 function reportCatchUp(server: RunningServer, terminal: Terminal, stop: AbortSignal): void {
   const timer = setInterval(() => {
     const { partitions } = server.status();

@@ -1,9 +1,9 @@
 import { readSettingsFile, readTextFile, settingsBytesMax, settingsIn } from '../files/text-file.ts';
 
-/** Uses of one anchor: more are a file that means to fill the memory. */
+/** The limit on uses of a YAML anchor, which protects against files crafted to exhaust memory. */
 const aliasesMax = 100;
 
-/** The settings in a file: YAML where its name says so, else JSON. Throws an Error that names no path. */
+/** Reads a settings file: as YAML if it has that extension, and otherwise as JSON. Errors do not include the path. */
 export async function readServerSettings(path: string): Promise<Record<string, unknown>> {
   if (!/\.ya?ml$/i.test(path)) return readSettingsFile(path);
   const { isScalar, LineCounter, parseDocument, visit } = await import('yaml');

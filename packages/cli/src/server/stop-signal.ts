@@ -1,6 +1,7 @@
 /**
- * When a node has to stop: when its user interrupts it, or, under a supervisor (an IPC channel tells), on SIGTERM or when
- * that supervisor is gone. There Ctrl-C is left to the supervisor, who gets it too and stops its nodes in order.
+ * Returns the signal that stops a node. Normally that is the user's interrupt. Under a supervisor, detected by its IPC
+ * channel, the node stops on SIGTERM or when the supervisor exits. It then ignores Ctrl-C, because the supervisor
+ * receives that too and stops its nodes in order.
  */
 export function stopSignal(interrupted: AbortSignal): AbortSignal {
   if (process.channel === undefined) return interrupted;
@@ -10,7 +11,7 @@ export function stopSignal(interrupted: AbortSignal): AbortSignal {
   };
   process.on('SIGTERM', stop);
   process.on('disconnect', stop);
-  // Listening keeps the process alive, which must end once the node has stopped.
+  // Listening on the channel would keep the process alive after the node has stopped.
   process.channel?.unref();
   // A SIGTERM that arrived while the settings were read has reached only `interrupted`.
   if (!process.connected || interrupted.aborted) stop();

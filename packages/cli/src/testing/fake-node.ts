@@ -1,23 +1,23 @@
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 
-/** Node programs that stand in for `skerry server`; each runs until told to stop, except where its name says so. */
+/** Fake programs that replace `skerry server` in tests. */
 export const fakePrograms = {
-  /** Stops when asked and when its supervisor goes. */
+  /** Exits on SIGTERM, or when its supervisor exits. */
   obedient:
     "process.on('disconnect', () => process.exit(0)); process.on('SIGTERM', () => process.exit(0)); console.log('up');",
-  /** Has to be killed. */
+  /** Exits only on SIGKILL. */
   stubborn:
     "process.on('disconnect', () => {}); process.on('SIGTERM', () => console.log('no')); setInterval(() => {}, 1e6); console.log('up');",
-  /** Ends by itself at once, saying why. */
+  /** Exits immediately with an error message. */
   broken: "console.error('no such luck'); process.exit(65);",
 } as const;
 
 export function fakeCommand(program: string): { command: string; args: string[] } {
-  // What is added for one start is for the program, not for Node.
+  // After `--`, extra arguments go to the program and not to Node.
   return { command: process.execPath, args: ['-e', program, '--'] };
 }
 
-/** A fresh folder for one test, removed when it ends. */
+/** Creates a directory for one test, which is removed on disposal. */
 export function temporaryFolder(): { readonly path: string; [Symbol.dispose](): void } {
   const path = createTestDirectory('cli');
   return {
@@ -28,7 +28,7 @@ export function temporaryFolder(): { readonly path: string; [Symbol.dispose](): 
   };
 }
 
-/** Resolves when `condition` holds; the test's own time limit is the bound. */
+/** Resolves when `condition` holds. Only the test's timeout limits the wait. */
 export async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }

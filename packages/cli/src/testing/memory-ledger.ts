@@ -1,15 +1,15 @@
 import type { ConflictPage } from '@skerry/client';
 import type { ConflictRecord } from '../database.ts';
 
-/** A ledger with the paging of a node. */
+/** An in-memory conflict ledger that pages like a node's. */
 export class MemoryLedger {
   readonly #partitions = new Map<number, ConflictRecord[]>();
-  /** Records of a page at most, whatever is asked for. */
+  /** The maximum number of records per page, regardless of the requested limit. */
   pageMax = Number.POSITIVE_INFINITY;
-  /** Called after each page, before it is handed over. */
+  /** Called before each page is returned. */
   afterPage: () => void = () => {};
 
-  /** Numbered by itself; what is left out stands for some value or other. */
+  /** Adds a record with the next number. Omitted fields get arbitrary defaults. */
   add(record: Partial<ConflictRecord> = {}, partition = 0): ConflictRecord {
     const records = this.#partitions.get(partition) ?? [];
     const full: ConflictRecord = {

@@ -16,7 +16,7 @@ export class MemoryDocument {
   }
 }
 
-/** What one write makes of a value of another type than the register, without any merge. */
+/** Applies one write to a value that is not a register, without any merging. */
 export function changed(view: Shown | undefined, change: Change): Shown {
   switch (change.type) {
     case 'counter': {
@@ -54,7 +54,7 @@ export function changed(view: Shown | undefined, change: Change): Shown {
   }
 }
 
-/** Runs an edit on plain JSON. Answers the edits within texts that it made, which Automerge would merge. */
+/** Runs an edit on plain JSON. Returns the string edits that it made, which Automerge would merge. */
 export function plainEdit(edit: DocumentEdit, draft: Record<string, unknown>): unknown[] {
   const made: unknown[] = [];
   const change = (path: readonly (string | number)[], edited: (text: string) => string): void => {

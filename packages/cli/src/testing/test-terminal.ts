@@ -1,20 +1,20 @@
 import type { Terminal } from '../terminal.ts';
 
-/** A terminal that remembers what was printed. */
+/** A terminal that records its output. */
 export interface TestTerminal extends Terminal {
   readonly printed: () => string;
   readonly errors: () => string;
   readonly interrupt: () => void;
-  /** As when the reader of the output goes away. */
+  /** Simulates the reader closing standard output. */
   readonly closeOut: () => void;
 }
 
 export interface TestTerminalOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly input?: string | Uint8Array;
-  /** What is typed when something is asked; null: nobody is there. */
+  /** The reply to every prompt. Null means that the terminal is not interactive. */
   readonly reply?: string | null;
-  /** Called with all that was printed so far, after each print. */
+  /** Called after each write, with all output so far. */
   readonly onOut?: (printed: string) => void;
 }
 
@@ -45,7 +45,7 @@ export function testTerminal(options: TestTerminalOptions = {}): TestTerminal {
       if (typeof options.reply === 'string') err += question;
       return Promise.resolve(options.reply ?? null);
     },
-    // A dev cluster that happens to run in this folder is none of the test's business.
+    // Keep tests from finding a dev cluster that happens to run in this directory.
     env: { SKERRY_DATA: '/nonexistent', SKERRY_ENDPOINTS: 'ws://127.0.0.1:7110', ...options.env },
     interrupted: abort.signal,
     heedAllSignals: () => {},

@@ -30,10 +30,16 @@ function shown(total: bigint): Shown {
 }
 
 const additionMax = BigInt(Number.MAX_SAFE_INTEGER);
-/** Of one counter. More were never made by counting: such a difference is left whole, and refused. */
+/**
+ * The maximum number of additions for one counter. A larger difference cannot result from counting, so it is sent
+ * unsplit, and refused.
+ */
 const additionsMax = 1_000n;
 
-/** A total may be larger than what one addition takes. Adding nothing makes a counter that is not there. */
+/**
+ * Splits a difference into additions, because a total can exceed the limit of one addition. Adding 0 creates a missing
+ * counter.
+ */
 function additionsOf(difference: bigint): ChangeOf<'counter'>[] {
   const part = difference < 0n ? -additionMax : additionMax;
   const whole = difference / part;

@@ -14,7 +14,7 @@ export const multi: CliTypeOf<'multiRegister'> = {
   read: async (client, key, options) => result(await client.multi(key, bytes).get(options)),
   update: async (client, { key, change: { value, context } }, options) =>
     result(await client.multi(key, bytes).set(value, { ...options, context })),
-  /** The first value replaces all that are there, the others come to stand beside it. */
+  /** The first value replaces all existing values, and the others are added as its siblings. */
   changesTo({ values }, shown) {
     const now = shown?.type === 'multiRegister' ? shown : null;
     const isSame = now?.values.length === values.length && values.every((value) => includes(now.values, value));

@@ -6,10 +6,10 @@ type AnyType = CliType<Change, Stored>;
 
 interface Listed {
   readonly type: TypedValueType;
-  /** `skerry <command>`. */
+  /** The name in `skerry <command>`. */
   readonly command: string;
   readonly about: string;
-  /** Only when it is wanted: most commands need none of them. */
+  /** Loads the type on demand, because most commands need no type. */
   readonly load: () => Promise<AnyType>;
 }
 
@@ -52,7 +52,10 @@ export const cliTypes: readonly Listed[] = [
   },
 ];
 
-/** For callers that hand it only what belongs to that type. */
+/**
+ * Loads a type's implementation. The result is loosely typed, so callers must pass it only changes and values of that
+ * type.
+ */
 export function cliType(type: TypedValueType): Promise<AnyType> {
   const listed = cliTypes.find((one) => one.type === type);
   if (listed === undefined) throw new Error(`unknown type ${type}`);

@@ -17,7 +17,7 @@ export const set: CliTypeOf<'set'> = {
   update: async (client, { key, change }, options) =>
     viewResult(await client.setOf(key, bytes)[change.action](change.element, options), () => null),
   changesTo({ elements }, now) {
-    // An empty set is made by an element that goes again.
+    // An empty set is created by adding an element and removing it again.
     if (now?.type !== 'set' && elements.length === 0) return [add(Buffer.of()), remove(Buffer.of())];
     const had = now?.type === 'set' ? now.elements : [];
     return [

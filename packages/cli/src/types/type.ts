@@ -8,7 +8,7 @@ import type { Shown } from '../shown.ts';
 export type ChangeOf<Type extends TypedValueType> = Extract<Change, { readonly type: Type }>;
 type StoredOf<Type extends TypedValueType> = Extract<Stored, { readonly type: Type }>;
 
-/** All that the command line knows of one type of value: a file for each, and a line in `registry.ts`. */
+/** The CLI's support for one value type. Each type has its own file, and an entry in `registry.ts`. */
 export interface CliType<OneChange, OneStored> {
   command(context: CliContext): Command;
   read(client: Client, key: string, options: ReadOptions): Promise<ViewResult>;
@@ -17,9 +17,9 @@ export interface CliType<OneChange, OneStored> {
     { key, change }: { readonly key: string; readonly change: OneChange },
     options: WriteOptions,
   ): Promise<ViewResult>;
-  /** What makes a key that shows `now` (null: there is none) hold what an export says of it. */
+  /** Returns the changes that turn the current value `now` (null if the key does not exist) into the exported value. */
   changesTo(stored: OneStored, now: Shown | null): readonly OneChange[];
-  /** What makes the loser of a merge stand again; a text: why nothing does. */
+  /** Returns the changes that reinstate the loser of a merge, or a string that explains why that is impossible. */
   restore(loser: Shown): readonly OneChange[] | string;
 }
 
