@@ -6,8 +6,9 @@ import type { Acknowledgement, PackWritten } from './offline/pending.ts';
 import { acknowledge, acknowledgeRetry, type Holder } from './offline/quorumless.ts';
 
 /**
- * All that a partition does only once its disk has what was written before: the order of effects is the one contract between a replica
- * and its owner. Each is carried out when the batch of its turn is durable, in the order in which they were asked for.
+ * Every effect that a partition must delay until its earlier writes are durable. This ordering is the only contract
+ * between the node and the event loop that drives it. Effects run when the storage batch of their turn is durable, in
+ * the order in which they were requested.
  */
 export type AfterDisk =
   | { readonly kind: 'logWritten'; readonly id: Parameters<Raft['persisted']>[0] }
@@ -19,7 +20,7 @@ export type AfterDisk =
   | PackWritten
   | Acknowledgement;
 
-/** The parts of a partition that wait for its disk. */
+/** The members of `Partition` that these effects use. */
 interface Waiting extends Holder {
   readonly departure: Departure;
   readonly receiver: SnapshotReceiver;
@@ -31,28 +32,28 @@ interface Waiting extends Holder {
 export function carryOut(partition: Waiting, effect: AfterDisk): void {
   const { turn } = partition;
   switch (effect.kind) {
-    // This node counts towards a majority (I2, I4).
+    // This node may count itself toward a majority (I2, I4).
     case 'logWritten':
       return partition.raft.persisted(effect.id);
-    // Votes and acknowledgements, which vouch for the disk (I1, I4).
+    // Votes and acknowledgements guarantee that the data is on disk (I1, I4).
     case 'raftMessages':
       for (const message of effect.messages) turn.send(message.to, partition.departure.signed(message));
       return;
-    // A restart would find these members.
+    // This membership configuration survives a restart.
     case 'configWritten':
       if (partition.config === effect.config) partition.isConfigDurable = true;
       return;
-    // The log up to there may go.
+    // The log may be compacted up to this index.
     case 'stateSaved':
       partition.appliedDurable = Math.max(partition.appliedDurable, effect.applied);
       return;
-    // The node may ask to leave: a restart would not speak in its earlier life.
+    // The node may request its removal, because a restart can no longer reuse its previous membership generation.
     case 'lifeBegun':
       return partition.departure.begun(effect);
-    // The sender may go on, and after the last chunk raft may take the snapshot.
+    // The sender may send the next chunk. After the last chunk, Raft may install the snapshot.
     case 'chunkStaged':
       return partition.receiver.staged(effect);
-    // Writes without a quorum may go to others, and be acknowledged (I5).
+    // Quorum-less writes may be pushed to other nodes and acknowledged (I5).
     case 'packWritten':
       for (const held of effect.writes) held.durable = true;
       partition.promotions.durable(effect.writes);
@@ -69,7 +70,7 @@ export function carryOut(partition: Waiting, effect: AfterDisk): void {
     // Local reads show the pending writes that a read repair brought.
     case 'repairHeld':
       return effect.done();
-    // A retry hears that its write was promoted.
+    // A retried request learns that its write was promoted.
     case 'writeSettled':
       return acknowledgeRetry(partition, effect);
   }

@@ -38,7 +38,10 @@ export function isFinalizedStorage(storage: StorageReader): boolean {
   return version !== undefined && isFinalized(version);
 }
 
-/** For each feature that 0.2 cannot read, what has used it. The other features of 0.3 store nothing that 0.2 would misread. */
+/**
+ * For each feature that 0.2 cannot read, the activity that used it. The other features of 0.3 store nothing that 0.2
+ * would misread.
+ */
 const obstacleOfFeature: Readonly<Record<string, string>> = {
   [safeEvictionFeature]:
     'a region was evicted or rebuilt while the cluster used bounded counters or cross-partition transactions',
@@ -50,7 +53,7 @@ const obstacleOfFeature: Readonly<Record<string, string>> = {
     'the cluster has had a lock-region rule, or a node of the region has had the etcd or Consul API enabled',
 };
 
-/** One line for each of the `used` features that 0.2 cannot read. */
+/** Returns one message for each of the `used` features that 0.2 cannot read. */
 export function downgradeObstacles(used: ReadonlySet<string>): string[] {
   return [...used].sort().flatMap((name) => (name in obstacleOfFeature ? `${name}: ${obstacleOfFeature[name]}` : []));
 }
@@ -124,7 +127,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   nextLogKeepingLeases: null,
 };
 
-/** The same for the results that sessions keep. */
+/** The feature that introduced each result that sessions store, or null if 0.1 has it. */
 const featureOfResult: Readonly<Record<CommandResult['kind'], string | null>> = {
   applied: null,
   refused: null,
@@ -145,7 +148,7 @@ const featureOfResult: Readonly<Record<CommandResult['kind'], string | null>> = 
   rejected: null,
 };
 
-/** Feature names, with repetitions. Null stands for something that needs no feature. */
+/** Feature names, with repetitions. Null means that an item needs no feature. */
 type Uses = Iterable<string | null>;
 
 /**

@@ -48,7 +48,10 @@ export interface PartitionOptions {
 
 const pruneEveryMs = 250;
 
-/** This node's part in one partition: joins raft with the state machine, the pending writes and the calls under way. */
+/**
+ * This node's replica of one partition. It connects Raft with the state machine, the pending writes and the requests in
+ * progress.
+ */
 export class Partition implements OfflineCore {
   readonly id: PartitionId;
   readonly pending: PendingWrites;
@@ -76,9 +79,9 @@ export class Partition implements OfflineCore {
   isLeader = false;
   currentTerm = 0;
   config: ConfigState;
-  /** True if a restart would find `config`, and not the one before it. */
+  /** True if `config` is on disk, so that a restart would not load the previous configuration. */
   isConfigDurable = true;
-  /** Applied index whose state is durable: the log before it is not needed for a restart. */
+  /** The highest applied index whose state is durable. A restart does not need the log up to this index. */
   appliedDurable: number;
   readonly #raft: Raft;
   /** The node's tick up to which Raft has been ticked. */
@@ -148,7 +151,8 @@ export class Partition implements OfflineCore {
         return this.#snapshotInstalled;
       },
     });
-    // A settled write whose record outlived the crash: the deletion was to become durable with the state.
+    // Release pending writes that are already settled. A crash can leave their records behind, because the deletion is
+    // saved with the state.
     for (const held of [...this.pending.all()])
       if (this.state.header.context.has(held.write.op.dot)) this.pending.release(held.write.op.dot);
   }
@@ -169,7 +173,7 @@ export class Partition implements OfflineCore {
     return { id: this.id, modulus: this.state.header.split.modulus || this.turn.slices.roots };
   }
 
-  /** True if commands can be handed to a leader that is likely to commit them. */
+  /** True if commands can be sent to a leader that is likely to commit them. */
   get canPropose(): boolean {
     if (this.isLeader) return this.#tickedRaft().quorumActive() && isMajorityConnected(this.turn, this.config);
     return this.leader !== null && this.turn.connected.has(this.leader);
@@ -189,14 +193,17 @@ export class Partition implements OfflineCore {
     if (stored !== null) this.log.putHardState({ ...stored, commit: logIndex(applied) });
   }
 
-  /** Runs `serve` once this node has applied all that was committed when this was called (linearizable read). */
+  /**
+   * Runs `serve` once this node has applied everything that was committed at the time of the call (a linearizable
+   * read).
+   */
   linearize(read: WaitingRead): void {
     this.#reads.add(read);
     this.turn.schedule.wake(this.id);
   }
 
   receive(from: NodeId, message: PartitionMessage): void {
-    // Raft's output and the links decide for themselves, because most of their messages are heartbeats.
+    // These messages are mostly heartbeats, so Raft's output and the links wake the partition only when necessary.
     if (message.kind !== 'raft' && message.kind !== 'raftOf' && message.kind !== 'relay')
       this.turn.schedule.wake(this.id);
     switch (message.kind) {
@@ -219,7 +226,7 @@ export class Partition implements OfflineCore {
         return;
       case 'settled':
         this.promotions.copyWaits.confirm(from, message.dots);
-        // A replica learns this from its own log, together with the state.
+        // Only a hint node settles writes here. A replica settles them from its own log, together with the state.
         if (this.#host.isAway(this.id)) for (const dot of message.dots) this.#settle(dot);
         return;
       case 'leave':
@@ -245,7 +252,7 @@ export class Partition implements OfflineCore {
 
   peerUp(node: NodeId): void {
     this.promotions.peerUp(node);
-    // What was under way on the connection before this one is lost.
+    // Messages that were in flight on the previous connection are lost.
     if (node === this.leader) this.#askLeader();
   }
 
@@ -260,7 +267,7 @@ export class Partition implements OfflineCore {
   tick(): void {
     const { raft } = this;
     const { schedule, slices, roundTrips, options } = this.turn;
-    // A placeholder must leave the storage alone, because a split is building the real partition there.
+    // A placeholder must not touch the storage, because a split is building the real partition there.
     if (!schedule.isUpkeepDue(this.id) || !slices.has(this.id)) return;
     raft.setRoundTrip(roundTrips.toMajorityMs(this.config) / options.timing.tickMs);
     this.#reads.tick();
@@ -299,12 +306,15 @@ export class Partition implements OfflineCore {
     return this.receiver.isClearing || this.links.isAtWork || !this.state.isSettled;
   }
 
-  /** In how many ticks this partition can have something to do if nothing happens before; 0: it is at work. */
+  /** The number of ticks for which the partition can stay idle if no event arrives, or 0 if it has work. */
   restTicks(): number {
     return this.turn.schedule.isAwake(this.id) && this.isAtWork ? 0 : this.#raft.restTicks();
   }
 
-  /** False while a batch hangs in the disk: the node must not lead, as its followers would wait for it for ever. */
+  /**
+   * `healthy` is false while a disk write is stalled. The node must not lead then, because its followers would wait for
+   * it indefinitely.
+   */
   setStorageHealthy(healthy: boolean): void {
     if (healthy === this.#storageHealthy) return;
     this.#storageHealthy = healthy;
@@ -312,14 +322,17 @@ export class Partition implements OfflineCore {
     this.raft.setStorageHealthy(healthy);
   }
 
-  /** Hands leadership to `to`, or to the voter that is furthest along. False if there is none or this node does not lead. */
+  /**
+   * Transfers leadership to `to`, or to the most up-to-date voter. Returns false if there is no such voter or this node
+   * is not the leader.
+   */
   transferLeadership(to: NodeId | null): boolean {
     if (!this.isLeader) return false;
     const target = to ?? successorOf(this.raft, this.turn);
     return target !== null && this.raft.transferLeadership(target);
   }
 
-  /** Carries out all that the events of the turn led to. */
+  /** Performs the work that the events of this turn have caused. */
   flush(): void {
     const { schedule } = this.turn;
     // Heartbeats and their responses need only this step. Any other output of Raft wakes the partition.
@@ -329,23 +342,23 @@ export class Partition implements OfflineCore {
   }
 
   #flushParts(): void {
-    // 1. What clients wrote here without a quorum becomes one record of the turn's batch.
+    // 1. Add this turn's quorum-less writes to the storage batch, as one record.
     this.pending.flush();
-    // 2. Such writes that are on the disk go to the leader, before the consistent ones: some of those waited for them.
+    // 2. Send durable pending writes to the leader. They go first, because some consistent writes wait for them.
     this.promotions.pump();
-    // 3. The leader takes in what other regions sent.
+    // 3. On the leader, process the messages from other regions.
     this.links.takeIn();
-    // 4. Consistent writes that clients wait for go to the leader, too.
+    // 4. Send waiting consistent writes to the leader.
     this.writes.send();
-    // 5. The leader puts all of that into the log, in as few entries as it can.
+    // 5. On the leader, propose all these commands in as few log entries as possible.
     this.proposals.propose();
-    // 6. All reads that want a quorum share one question to it.
+    // 6. Start one ReadIndex round for all waiting consistent reads.
     this.#reads.ask(this.leader !== null);
-    // 7. What raft made of this is written and sent, and what is committed is applied.
+    // 7. Persist and send Raft's output, and apply committed entries.
     this.#drain();
-    // 8. Other regions get what this one has applied.
+    // 8. Send newly applied writes to other regions.
     this.links.passOn();
-    // 9. Nodes that need the whole state get more of it, if there is time.
+    // 9. Send more snapshot chunks, if the turn has time left.
     this.#sender.flush();
   }
 
@@ -354,7 +367,7 @@ export class Partition implements OfflineCore {
     if (this.log.storedCommit > this.state.applied) this.#drain();
   }
 
-  /** `effect` is carried out once the disk has all that was written until now. */
+  /** Runs `effect` once everything written so far is durable. */
   afterDisk(effect: AfterDisk): void {
     this.turn.whenDurable(this, effect);
   }
@@ -364,19 +377,23 @@ export class Partition implements OfflineCore {
     carryOut(this, effect);
   }
 
-  /** More is to be applied, or read, than one turn has time for. */
+  /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
   get isBehind(): boolean {
     if (this.division.isDue) return this.division.canGoOn;
     return !this.#committed.isEmpty || this.#reads.isBehind || this.#sender.isBehind;
   }
 
-  /** What raft wants written and sent goes first: it takes little, and others wait for it. */
+  /**
+   * Processes Raft's output and applies committed entries. Output goes first, because it is cheap and other nodes wait
+   * for it.
+   */
   #drain(): void {
     do {
       this.#takeOutput();
-      // Raft hands out more once what it has handed out is applied.
+      // Raft releases more committed entries once the previous ones are applied.
     } while (this.#applyCommitted());
-    // The half that goes may have been written elsewhere since.
+    // Hold back reads at the index of a due split, because the departing keys may since have been written in the new
+    // partition.
     this.#reads.serve(this.state.applied - (this.division.isDue ? 1 : 0), this.turn.hasTime);
   }
 
@@ -421,7 +438,7 @@ export class Partition implements OfflineCore {
     }
   }
 
-  /** False: there was no entry to apply, or some are left. */
+  /** Applies committed entries. Returns true if there were any and all of them were applied. */
   #applyCommitted(): boolean {
     if (this.division.isDue || this.#committed.isEmpty) return false;
     if (!this.#committed.apply((entry, config) => this.#apply(entry, config))) return false;
@@ -430,7 +447,7 @@ export class Partition implements OfflineCore {
     return this.#committed.isEmpty;
   }
 
-  /** False: the next one has to wait for a split. */
+  /** Applies one entry. Returns false if the next entry must wait for a split. */
   #apply(entry: Entry, config: ConfigState | null): boolean {
     if (entry.kind === 'normal') {
       const decoded = decodeBatch(entry.data);
@@ -440,12 +457,12 @@ export class Partition implements OfflineCore {
       if (this.isLeader) this.proposals.applied(entry.index, decoded.commands);
       this.clock.observe(this.state.header.clock);
       this.turn.versions.raise(this.state.header.clusterVersion);
-      // What an earlier leader wrote also sets back one that had counted on by itself.
+      // An earlier leader's entry also resets the cluster time of a new leader, whose own count may have run ahead.
       if (!this.isLeader || entry.term < this.currentTerm)
         this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
       for (const { id, result } of batch.results) this.writes.applied(id, result);
       for (const { dot } of batch.settled) this.#settle(dot);
-      // Other regions know of promotions that this one has lost with its disks.
+      // Anti-entropy can bring promotions that other regions received before this region lost its disks.
       if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleKnown();
       this.heldKeys.applied();
       this.#events.onApplied(this, batch);
@@ -486,7 +503,7 @@ export class Partition implements OfflineCore {
     this.#events.onTopology(this);
   }
 
-  /** Asks the leader anew for everything that waits for it: nothing that was sent before can be counted on. */
+  /** Resends everything that waits for the leader, because earlier messages may have been lost. */
   #askLeader(): void {
     this.writes.leaderChanged();
     this.promotions.leaderChanged();
@@ -500,19 +517,24 @@ export class Partition implements OfflineCore {
     this.#events.onTopology(this);
   }
 
-  /** True if this node has the partition's state, and not only a place for it. */
+  /**
+   * True if this node has the partition's state, and false if the partition is only a placeholder or is still joining.
+   */
   get isHere(): boolean {
     return !isJoining(this.config);
   }
 
-  /** Asks to leave the group, again and again until {@link PartitionEvents.onLetGo}. What clients wait for here comes first. */
+  /**
+   * Requests removal from the group, once pending writes, consistent writes and outgoing snapshots have finished. The
+   * caller repeats this until {@link PartitionEvents.onLetGo} fires.
+   */
   leave(leader: NodeId | null): void {
     if (this.pending.count + this.writes.waitingCount + this.#sender.activeCount > 0) return;
     this.turn.schedule.wake(this.id);
     if (this.receiver.tidy()) this.departure.ask(leader);
   }
 
-  /** All that is here goes, but for term and vote. This object is of no use afterwards. */
+  /** Discards the replica's state and log, but keeps its term and vote. This object must not be used afterwards. */
   clear(): void {
     this.division.restart();
     this.#host.saveState();
@@ -520,11 +542,11 @@ export class Partition implements OfflineCore {
     this.log.forget(this.raft.status());
   }
 
-  /** The staged generation becomes the state, in the batch that also resets the log. */
+  /** Installs a snapshot: the staged generation becomes the active state, in the same batch that resets the log. */
   #install(snapshot: { readonly index: number; readonly term: number; readonly config: ConfigState }): void {
     const { store } = this.turn;
     this.#host.saveState();
-    // All of it is in the snapshot.
+    // The snapshot includes all committed entries that are still unapplied.
     this.#committed.clear();
     this.#generation = this.receiver.stagedGeneration;
     store.put(raftKeys(this.id).generation, Uint8Array.of(this.#generation));
@@ -535,13 +557,13 @@ export class Partition implements OfflineCore {
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
     this.turn.versions.raise(this.state.header.clusterVersion);
-    // In the same batch: a restart must not take the sender's feed for its own.
+    // Save in the same batch, so that a restart does not mistake the sender's feed for this node's.
     this.#host.saveState();
     this.clock.observe(this.state.header.clock);
-    // Or this node, elected next, would count on from where it was itself, and end no lease until it got here.
+    // Otherwise this node, if elected, would continue from its older cluster time, and leases would expire late.
     this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
     this.#setConfig(snapshot.config);
-    // First: what is settled in this half may be open in the other one.
+    // Handle a missed split first, because a write that is settled in this half may still be pending in the other.
     if (this.slice.modulus > this.turn.slices.of(this.id).modulus) this.#events.onMissedSplit(this, wasHere);
     this.#settleKnown();
     this.promotions.installed();
@@ -552,7 +574,10 @@ export class Partition implements OfflineCore {
     this.#events.onInstalled(this);
   }
 
-  /** The split that is due: from now on this partition has one half, and the other one can be opened. */
+  /**
+   * Completes the due split. This partition keeps one half of its keys, and the partition for the other half can then
+   * be opened.
+   */
   divide(): void {
     if (this.isLeader) this.links.resigned();
     this.division.finish();

@@ -44,12 +44,16 @@ import { PeerRequests } from './turn/peer-requests.ts';
 import { releaseOf } from './turn/announcement.ts';
 import type { Release } from './state/cluster-version.ts';
 
-/** Longer than it takes a node to notice that its disk is full, which it looks at once a second. */
+/**
+ * How long a leader with a full disk waits before it transfers leadership. This exceeds the time that other nodes need
+ * to notice their own full disks, which they check once a second.
+ */
 const fullHandOverMs = 3_000;
 
 /**
- * One node's part in all partitions, stepped: events in, {@link Effects} out of {@link flush}. Every method that takes
- * `now` may be called any number of times in a turn; the owner calls `flush` once at the turn's end.
+ * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and {@link
+ * flush} returns the resulting {@link Effects}. Methods that take `now` may be called any number of times in a turn.
+ * The caller invokes `flush` once at the end of the turn.
  */
 export class Replica {
   readonly #turn: Turn;
@@ -77,11 +81,12 @@ export class Replica {
   readonly #voters: VotingRegions;
   #stampsAhead = 0;
   #conflictsDropped = 0;
+  /** The storage batches that are not durable yet, oldest first. */
   readonly #underWay: { readonly id: number; readonly sinceMs: number }[] = [];
   #isStorageHealthy = true;
-  /** The state of partition 0 includes the region's first entry. */
+  /** True if the state of partition 0 includes the region's first entry. */
   #isFounded: boolean;
-  /** The other partitions were last woken for this history setting of partition 0. */
+  /** The generation of partition 0's history setting for which the other partitions were last woken. */
   #historyGeneration = 0;
   readonly #saves: SaveSchedule;
   #lastDurableMs = 0;
@@ -138,7 +143,8 @@ export class Replica {
     this.#router = this.#newRouter(peerRequests);
     this.#admin.membersChanged();
     for (const partition of this.#partitions) partition.replay();
-    // Requests may come before the first tick, and what is left here of a partition that has moved away is old.
+    // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
+    // other nodes.
     this.#places.tick();
   }
 
@@ -177,7 +183,7 @@ export class Replica {
     this.#quorumless.beginAnew();
   }
 
-  /** A partition as the disk has it, and who hears of what happens in it. */
+  /** Opens a partition from storage and connects its events to the node's components. */
   #open(id: PartitionId): Partition {
     const events: PartitionEvents<Partition> = {
       onApplied: (partition, batch) => {
@@ -198,7 +204,8 @@ export class Replica {
         this.#conflictsDropped += batch.conflictsDropped;
       },
       onInstalled: (partition) => {
-        // The peers tell this node the epoch, which is 0 if an earlier release created the region.
+        // After a snapshot, this node gets the epoch from its peers. The epoch is 0 if an earlier release created the
+        // region.
         if (partition.id === 0) this.#isFounded = partition.state.header.origin !== 0;
         this.#watches.installed(partition);
         this.#upgrade.applied();
@@ -236,7 +243,7 @@ export class Replica {
     this.#router.split(half.id, whole);
   }
 
-  /** A client asks; exactly one answer comes out of a later flush, except for a watch, which gets many. */
+  /** Accepts a client request. A later flush returns exactly one response, or many for a watch. */
   request(handle: RequestHandle, request: ClientRequest, now: Now): void {
     this.#turn.now = now;
     this.#router.request(handle, request);
@@ -256,7 +263,7 @@ export class Replica {
     this.#watches.progress(handle);
   }
 
-  /** The asker is gone: no answer is wanted any more. A write that is under way may still be applied. */
+  /** Cancels a request whose caller no longer needs a response. A write in progress may still be applied. */
   cancel(handle: RequestHandle): void {
     this.#router.cancel(handle);
   }
@@ -304,7 +311,9 @@ export class Replica {
     return this.#admin.replacements.words();
   }
 
-  /** True if a peer that was known with another data directory may connect all the same. `words` are those of its handshake. */
+  /**
+   * True if a peer may connect although it was known with a different data directory. `words` come from its handshake.
+   */
   acceptsReplacement(
     peer: { readonly node: NodeId; readonly replica: ReplicaId },
     words: ReadonlySet<string>,
@@ -327,7 +336,10 @@ export class Replica {
     this.#regions.synchronization.peerUp(node);
   }
 
-  /** It is gone. `reset`: the other side closed or reset it (its process probably ended), rather than a timeout. */
+  /**
+   * The connection to `node` is down. `reset` is true if the peer closed or reset it (its process probably exited), and
+   * false after a timeout.
+   */
   peerDown(node: NodeId, reset: boolean, now: Now): void {
     this.#turn.now = now;
     if (!this.#turn.connected.delete(node)) return;
@@ -339,14 +351,14 @@ export class Replica {
     this.#router.subRequests.peerDown(node);
   }
 
-  /** A frame of another region, for whichever node leads its partition. */
+  /** Accepts a frame from another region, and routes it to the leader of its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array, now: Now): void {
     this.#turn.now = now;
     if (isVoterFrame(frame)) this.#voters.messenger.receive(from, frame, false);
     else this.#regions.receiveFrame(from, frame);
   }
 
-  /** Entries of another region's log, as the link's log has them. */
+  /** Accepts entries of another region's log that were read from the link's own log, such as a NATS stream. */
   receiveEntries(batch: LogBatch, now: Now): void {
     this.#turn.now = now;
     this.#regions.receiveEntries(batch);
@@ -370,13 +382,13 @@ export class Replica {
     for (const { links } of this.#partitions) links.regionDown(region);
   }
 
-  /** An unknown region remembers an earlier incarnation of this one. */
+  /** Reports that `region`, which this region does not know, remembers an earlier incarnation of this region. */
   rememberedBy(region: RegionId, now: Now): void {
     this.#turn.now = now;
     this.#voters.rememberedBy(region);
   }
 
-  /** What this node has applied, for the sessions of its clients. */
+  /** The positions that this node has applied, for its clients' session tokens. */
   seen(): Seen {
     const seen = this.#regions.seen();
     if (!this.#turn.slices.isSplit) return seen;
@@ -418,12 +430,12 @@ export class Replica {
     return placementWarnings(this.#places.table, this.#admin.members);
   }
 
-  /** Conflicts recorded since the start, by reason and pair of regions. */
+  /** The conflicts recorded since the node started, by reason and pair of regions. */
   conflictCounts(): readonly ConflictTotal[] {
     return Array.from(this.#conflicts.values(), (total) => ({ ...total }));
   }
 
-  /** Tests reach in here to break what no operation breaks. */
+  /** Lets tests corrupt state in ways that no operation can. */
   get partitionsForTests(): readonly Partition[] {
     return this.#partitions;
   }
@@ -437,9 +449,10 @@ export class Replica {
   }
 
   /**
-   * In how many ticks this node can have something to do if nothing happens before; 0: it is at work. An owner may rest for so
-   * long and hand them in at once, `tick(now, count)`: when the last of them is due, or those that are due before whatever
-   * happens earlier. What goes by the clock, such as heartbeats between regions, is late by as much, some tens of ms.
+   * The number of ticks for which the node can stay idle if no event arrives, or 0 if it has work. The caller may sleep
+   * that long and then deliver all ticks in one `tick(now, count)`. If an event arrives earlier, the caller first
+   * delivers the ticks that have elapsed. Work that is timed by the clock, such as heartbeats between regions, is
+   * delayed by up to the same time, some tens of ms.
    */
   restTicks(): number {
     if (this.#router.openCount + this.#voters.openCount > 0 || this.#underWay.length > 0) return 0;
@@ -456,8 +469,8 @@ export class Replica {
   };
 
   /**
-   * Once per `timing.tickMs`, or seldom as {@link restTicks} allows; after a pause of the process, once, not once per missed
-   * tick.
+   * Call this every `timing.tickMs`, or less often as {@link restTicks} allows. After a process pause, call it once,
+   * not once per missed tick.
    */
   tick(now: Now, count = 1): void {
     this.#turn.now = now;
@@ -513,15 +526,16 @@ export class Replica {
   }
 
   /**
-   * A leader that cannot write counts on its followers alone; one of them leads better. Not at once: disks that fill up
-   * together are noticed one by one, and a new leader must write before it serves its first read.
+   * Transfers leadership if the disk is still full, because a leader that cannot write depends entirely on its
+   * followers. The transfer is delayed because disks that fill up together are detected one by one, and a new leader
+   * must write before it can serve reads.
    */
   #handOverIfFull(): void {
     if (!this.#turn.storageFull) return;
     for (const partition of this.#partitions) partition.transferLeadership(null);
   }
 
-  /** Work was left over, for a turn that comes after whatever waits now. */
+  /** True if work is left over for another turn, which should run after the events that are already waiting. */
   get isBehind(): boolean {
     for (const id of this.#turn.schedule.active) if ((this.#partitions[id] as Partition).isBehind) return true;
     return (
@@ -534,8 +548,9 @@ export class Replica {
   }
 
   /**
-   * What the events since the last flush came to; null if nothing. Call it once per turn of the event loop, and again soon if
-   * it leaves the replica {@link isBehind}. `hasTime` is asked between pieces of work that can wait; of each kind one is done.
+   * Returns the effects of the events since the last flush, or null if there are none. Call it once per turn, and again
+   * soon if {@link isBehind} is true afterwards. `hasTime` is checked between steps of deferrable work, but at least
+   * one step of each kind runs.
    */
   flush(now: Now, hasTime: () => boolean = () => true): Effects | null {
     this.#turn.beginFlush(now, hasTime);
@@ -567,8 +582,8 @@ export class Replica {
   }
 
   /**
-   * Milliseconds of the region's cluster time (thesis 6.3), as far as this node knows it. Births of client ids are taken
-   * from it, since what is forgotten of sessions is decided by it.
+   * This node's estimate of the region's cluster time in milliseconds (Raft thesis, section 6.3). Client IDs take their
+   * creation time from it, because sessions expire by cluster time.
    */
   clusterNowMs(now: Now): number {
     this.#turn.now = now;
@@ -602,12 +617,14 @@ export class Replica {
     return this.#admin.status();
   }
 
-  /** Of entries that this node proposed as leader, until it has applied them. */
+  /** The time from proposing an entry as leader to applying it. */
   get commitLatency(): Latency {
     return this.#turn.commitLatency;
   }
 
-  /** Counters (names end in `_total`) and gauges, flat; the server exports them with the prefix `skerry_`. */
+  /**
+   * A flat map of counters (whose names end in `_total`) and gauges. The server exports them with the prefix `skerry_`.
+   */
   metrics(): Readonly<Record<string, number>> {
     const ofPartitions = partitionMetrics(this.#places.hosted);
     return {
@@ -615,7 +632,7 @@ export class Replica {
       ...this.#router.metrics(),
       ...this.#readCache.metrics(),
       ...this.#voters.metrics(),
-      // Those for holders elsewhere, too.
+      // Includes the hints for partitions that this node does not host.
       pending_writes: this.#partitions.reduce((sum, { pending }) => sum + pending.count, 0),
       watches_open: this.#watches.count,
       region_frames_malformed_total:
@@ -642,14 +659,14 @@ export class Replica {
     return startRecording(() => (this.#partitions[partition] as Partition).state);
   }
 
-  /** What is durable here, for who reads it without asking for keys. */
+  /** The node's durable storage, for code that reads it directly instead of through requests. */
   get stored(): StorageSource {
     return this.#turn.store.durableSource;
   }
 
   /**
-   * What is applied becomes durable with the next flush. Of itself that happens only once a key has changed, and a write may
-   * change none.
+   * Makes the applied state durable with the next flush. Automatic saves happen only after a key has changed, and some
+   * writes change no key.
    */
   saveApplied(now: Now): void {
     this.#turn.now = now;

@@ -5,16 +5,22 @@ import { isPlacedElsewhere } from './state/cluster/placement.ts';
 import { storedRoots } from './turn/slices.ts';
 import { storedHeaders } from './state/stored.ts';
 
-/** What the records of a replica say of how it was set up. */
+/** A node's setup, as derived from its stored records. */
 export interface StoredFacts {
-  /** Those that its region began with; 0: there is no applied state yet. */
+  /** The number of initial partitions, or 0 if there is no applied state yet. */
   readonly partitionCount: number;
-  /** null: it was never taken into a group under a name, or wrote nothing of which the region is named. */
+  /**
+   * The node's name, or null if no group has admitted it. Likewise, `region` is null if the state has no region log
+   * yet.
+   */
   readonly node: NodeId | null;
   readonly region: RegionId | null;
-  /** It has some state of every partition; a node that joins a region gets it from the others. */
+  /**
+   * True if the node has state for every initial partition that it hosts. A joining node first has to receive it from
+   * its peers.
+   */
   readonly isWhole: boolean;
-  /** Nothing was ever agreed on or accepted here, though the replica may have run. */
+  /** True if nothing was ever committed or accepted here, although the node may have run. */
   readonly isEmpty: boolean;
 }
 

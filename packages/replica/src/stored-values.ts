@@ -16,15 +16,18 @@ import { flagsOf, split, viewOf } from './state/values/view.ts';
 import type { StateKeys } from './store/keys.ts';
 import { scanOver } from './store/scan-over.ts';
 
-/** The committed state of one partition, as of one moment: that of the storage view it is read from. */
+/** The committed state of one partition in a storage view. */
 export interface StoredPartition {
   readonly partition: number;
-  /** The last log entry that is in it. */
+  /** The index of the last log entry that the state includes. */
   readonly applied: number;
   readonly keys: StateKeys;
-  /** It has the keys whose hash, modulo this, is its number; 0: it never began to split. */
+  /**
+   * The partition owns the keys whose hash modulo this value equals its number. It is 0 if the partition has never
+   * begun a split.
+   */
   readonly modulus: number;
-  /** False: a split has taken the key away, and its record is still to be deleted. */
+  /** False for a key that a split has moved to another partition, and whose record here has not been deleted yet. */
   readonly owns: (key: string) => boolean;
   /** Records that replace those of the view. */
   readonly newer?: readonly RecordedKey[];
@@ -40,13 +43,13 @@ export function storedPartitions(view: StorageReader): StoredPartition[] {
   }));
 }
 
-/** Stands for a lease of another region, whose name is not replicated. */
+/** A placeholder for a lease of another region, whose name is not replicated. */
 const remoteLease = 'remote';
 
 /** A key with its value; `lease` is the lease that will delete it. A session that only releases the key does not count. */
 export type StoredEntry = ListEntry & { readonly lease: string | null };
 
-/** In key order. Read it through before the view is closed. */
+/** Yields the entries under `prefix` in key order. Finish iterating before the view is closed. */
 export function* storedEntries(
   view: StorageReader,
   { keys, owns, newer = [] }: StoredPartition,
@@ -86,7 +89,7 @@ export function storedLockRules(
   );
 }
 
-/** The ledger, the oldest record first. */
+/** Yields the conflict ledger's records for keys under `prefix`, oldest first. */
 export function* storedConflicts(
   view: StorageReader,
   { keys, partition }: StoredPartition,

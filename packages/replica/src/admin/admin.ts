@@ -29,7 +29,7 @@ interface Goal {
 const retryEveryMs = 200;
 const nothingHere = { role: 'elsewhere', commit: 0, applied: 0, firstIndex: 0, lastIndex: 0 } as const;
 
-/** The member directory, its changes, hand-over of leadership, and the node's status. */
+/** Manages the member directory, membership changes and leadership transfers, and reports the node's status. */
 export class Admin {
   readonly replacements: Replacements;
   readonly #turn: Turn;
@@ -38,7 +38,7 @@ export class Admin {
   readonly #removal: Removal;
   #directoryDue = false;
   #directory: readonly MemberRecord[] = [];
-  /** What the directory said last of nodes that it may not have any more. */
+  /** The last known record of each member, kept for nodes that have since left the directory. */
   readonly #before: Map<NodeId, MemberRecord> = new Map();
   #lastAnnounceMs = 0;
 
@@ -56,7 +56,7 @@ export class Admin {
     this.replacements.membersChanged(this.#directory);
     const table = this.#partitions[0]?.state.placement.table() ?? null;
     this.#places.setTable(table, this.#directory);
-    // A half stays where it came about until the table has it.
+    // A partition that a split created keeps its current voters until the placement table lists it.
     for (const { id, membership, config } of this.#partitions)
       membership.setWanted(
         this.#directory,
@@ -65,7 +65,7 @@ export class Admin {
     this.#directoryDue = true;
   }
 
-  /** As the operator wants them. */
+  /** The members that the operator has configured. The Raft groups may not match them yet. */
   get members(): readonly MemberRecord[] {
     return this.#directory;
   }
@@ -101,24 +101,24 @@ export class Admin {
   }
 
   /**
-   * The incarnation that the operator wants, unless a group of this node still counts another one as a member. Until
-   * that has left all groups, nobody else may come under its name: one with an empty disk would vote in the place of one
-   * that remembers. null: the one that does is not known.
+   * Returns the incarnation that may connect under this member's name, or null if it is unknown. This is the
+   * incarnation in the directory, unless a local group still has another one as a member. The new incarnation must wait
+   * until the old one has left all groups, or a node with an empty disk would vote in place of a node that has state.
    */
   #incarnationInForce({ node, replica, announced }: MemberRecord): ReplicaId | null {
-    // A group that this node is not yet told of may count on anybody.
+    // This node does not know the members of a group that it is still joining.
     if (this.#places.hosted.some(({ config }) => isJoining(config))) return null;
     const groups = this.#places.hosted.filter(({ config }) => membersOf(config).includes(node));
     const admitted = groups.map(({ state }) => state.admittedAs(node));
-    // One group may have taken in the new incarnation while another one still counts on the old one's log. Which is which, the
-    // directory does not tell: this node may have heard of the new one by that group first.
+    // One group may have admitted the new incarnation while another still relies on the old one's log. The directory
+    // does not show which is newer, because the group may have applied the change first.
     const [one, another] = new Set(admitted.filter((found) => found !== null));
     if (another !== undefined) return null;
     if (one !== undefined && one !== replica) return one;
     return admitted.includes(null) && !announced ? null : replica;
   }
 
-  /** Nodes that the directory has no more and some group still has. */
+  /** Nodes that were removed from the directory but are still members of some Raft group. */
   #leaving(): MemberRecord[] {
     if (this.#directory.length === 0) return [];
     const gone = new Set(this.#places.hosted.flatMap(({ config }) => membersOf(config)));
@@ -126,7 +126,7 @@ export class Admin {
     return Array.from(gone, (node) => this.#before.get(node) ?? blankMember(node, false));
   }
 
-  /** Tells the region about this node until the directory has it. */
+  /** Proposes this node's identity, addresses and traits until the directory has them. */
   tick(): void {
     const { now, options } = this.#turn;
     if (now.monoMs - this.#lastAnnounceMs < retryEveryMs) return;
@@ -147,7 +147,8 @@ export class Admin {
     if (operation.kind === 'transferLeadership') return this.#transfer(operation, timeoutMs, asking);
     const refusal = this.#changeMembers(operation, timeoutMs, asking);
     if (refusal === null) return null;
-    // This node may lag, or have just started; and a client that repeats a removal takes MEMBER_UNKNOWN for its success.
+    // Confirm the refusal after a linearizable read. This node may be stale, and a client that retries a removal treats
+    // `MEMBER_UNKNOWN` as success.
     const startMs = this.#turn.now.monoMs;
     let isJudged = false;
     const serve = (): void => {
@@ -181,7 +182,7 @@ export class Admin {
   #statusOf(partition: Partition): NodeStatus['partitions'][number] {
     const { slices } = this.#turn;
     if (!slices.has(partition.id)) {
-      // Its keys are still served by the partition that it will come of.
+      // This partition awaits a split, so its parent still serves its keys.
       const whole = this.#statusOf(this.#partitions[parentOf(partition.id, slices.roots).id] as Partition);
       return { ...whole, ...nothingHere, partition: partition.id, pending: 0 };
     }
@@ -203,7 +204,7 @@ export class Admin {
     };
   }
 
-  /** Of a partition that other nodes have: what its leader told last. */
+  /** The status of a partition that this node does not host, as its leader last reported it. */
   #awayStatus({ id, pending }: Partition): NodeStatus['partitions'][number] {
     const group = this.#places.groupOf(id);
     const leader = group === null || this.#turn.dead?.has(group.leader) === true ? null : group.leader;
@@ -219,7 +220,7 @@ export class Admin {
     };
   }
 
-  /** Answers once the directory shows what was asked for; the leaders then bring their groups in line with it. */
+  /** Responds once the directory shows the requested change. The leaders then reconfigure their groups to match. */
   #changeMembers(
     { add, remove }: Extract<AdminOperation, { kind: 'changeMembers' }>,
     timeoutMs: number | null,
@@ -247,7 +248,9 @@ export class Admin {
     return null;
   }
 
-  /** Where partitions are placed, others get what the node holds before it goes. */
+  /**
+   * Returns the next command for removing `node`. With partition placement, the node is first drained of its replicas.
+   */
   #stepOut(node: NodeId): Command {
     const { table } = this.#places;
     const isMember = this.#directory.some((member) => member.node === node);
@@ -256,7 +259,10 @@ export class Admin {
     return { kind: 'placementRules', rules: { copies: table.copies, drained: [...new Set([...table.drained, node])] } };
   }
 
-  /** Whoever removed a node will switch it off: not before the groups of this node have let go of it, on disk too. */
+  /**
+   * True once `node` has left the directory and, durably, all groups that this node knows. The operator may shut it
+   * down after that.
+   */
   #hasLeft(node: NodeId): boolean {
     if (this.#directory.some((member) => member.node === node)) return false;
     return (
@@ -319,7 +325,7 @@ export class Admin {
     step();
   }
 
-  /** Puts a command into partition 0's log, through its leader. */
+  /** Proposes a command to partition 0 through its leader. */
   propose(command: Command): void {
     const partition = this.#partitions[0];
     if (partition === undefined || !partition.canPropose || partition.leader === null) return;

@@ -3,7 +3,7 @@ import type { Partition } from '../partition.ts';
 import { leasedBy } from '../state/leases/lease-owner.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 
-/** Records that one step looks at: a few milliseconds of work. */
+/** The number of records that one step examines: a few milliseconds of work. */
 const stepRecords = 1_024;
 
 /** Finds the keys that are attached to a region's leases, which its eviction deletes. Yields the keys of each step. */

@@ -1,33 +1,42 @@
 import type { Partition } from '../partition.ts';
 import type { Turn } from '../turn/turn.ts';
 
-/** A rate counts if it is kept up for so long: a burst is no reason for what cannot be undone. */
+/** A write rate must be sustained this long, because a short burst does not justify an irreversible split. */
 const roundMs = 60_000;
-/** Records that one tick looks at. */
+/** The number of records that one tick examines. */
 const stepRecords = 128;
 const stepBytes = 256 * 1_024;
 
-/** What is being measured of one partition. */
+/** One measurement of a partition. */
 interface Round {
   readonly sinceMs: number;
-  /** Writes that it had taken then. Those of other regions may come in floods, after a cut. */
+  /**
+   * The length of this region's log at `sinceMs`. Writes from other regions do not count, because they arrive in bursts
+   * after a network partition.
+   */
   readonly writes: number;
-  /** Of its keys and values before `next`; null: all are counted. */
+  /** The size of the keys and values before the storage key `next`. `next` is null once all are counted. */
   bytes: number;
   next: string | null;
 }
 
-/** Leaders measure their partitions against `limits.splitAboveBytes` and `limits.splitAboveWritesPerSecond`, round after round. */
+/**
+ * Repeatedly measures the partitions that this node leads against `limits.splitAboveBytes` and
+ * `limits.splitAboveWritesPerSecond`.
+ */
 export class Gauge {
   readonly #turn: Turn;
-  /** By state, which is another one after a split or a snapshot. */
+  /** Keyed by state machine, so that a split or snapshot, which replaces it, starts a new measurement. */
   readonly #rounds: WeakMap<Partition['state'], Round> = new WeakMap();
 
   constructor(turn: Turn) {
     this.#turn = turn;
   }
 
-  /** One step. Only partitions of the modulus `wanted` count: the others split anyway. */
+  /**
+   * Advances the measurements by one step. Only partitions with the modulus `wanted` count, because the others will
+   * split anyway.
+   */
   isAnyTooLarge(partitions: readonly Partition[], wanted: number): boolean {
     const { splitAboveBytes, splitAboveWritesPerSecond } = this.#turn.options.limits;
     if (splitAboveBytes === 0 && splitAboveWritesPerSecond === 0) return false;

@@ -21,7 +21,10 @@ interface GrowthParts {
   readonly admin: Admin;
 }
 
-/** How many partitions the region wants: as many as an operator asks for, as its size and load call for, or as another region has. */
+/**
+ * Decides the region's desired partition count. The count rises on an operator's request, when a partition is too large
+ * or too busy, or to match another region.
+ */
 export class Growth {
   readonly #turn: Turn;
   readonly #parts: GrowthParts;
@@ -35,7 +38,7 @@ export class Growth {
     this.#gauge = new Gauge(turn);
   }
 
-  /** Answers once the region has `count` partitions, each with a leader. */
+  /** Responds once the region has `count` partitions, each with a leader. */
   request(count: number, timeoutMs: number | null, asking: Asking): Refusal | null {
     const refusal = this.#refusalOf(count);
     if (refusal !== null) return refusal;
@@ -48,10 +51,13 @@ export class Growth {
     return null;
   }
 
-  /** Regions exchange nothing while their partitions differ, so the one with fewer follows. */
+  /**
+   * Follows a region that has `count` partitions, because regions cannot replicate while their partition counts differ.
+   */
   heardOf(from: RegionId, count: number): void {
     const { slices } = this.#turn;
-    // Also one that is evicted: it could not come back otherwise. A member that is away is not waited for; all had said that they can.
+    // Follow an evicted region too, or it could never rejoin. Do not wait for members that are down: all have already
+    // reported support for splits.
     const isKnown = this.#first.state.header.regions.has(from);
     if (isKnown && count <= slices.roots * splitFactorMax) this.#want(count);
   }
@@ -63,7 +69,8 @@ export class Growth {
     if (this.#gauge.isAnyTooLarge(this.#parts.partitions, wanted) && this.#refusalOf(2 * wanted) === null)
       this.#want(2 * wanted);
     if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#toldMs < againMs) return;
-    // So that all regions copy at the same time. Any frame of the new slices would do.
+    // Notify the other regions, so that all split at the same time. Any frame for one of the new hash ranges has that
+    // effect.
     this.#toldMs = now.monoMs;
     const number = numberOf({ id: first.id, modulus: wanted }, slices.roots);
     const message = isFinalized(first.state.header.clusterVersion)

@@ -11,11 +11,14 @@ export interface HistorySwitchParts {
   /** Partition 0. */
   readonly first: Partition;
   readonly admin: Admin;
-  /** Reads the status of every partition's history, consistently. */
+  /** Makes a consistent read of every partition's history status. */
   readonly status: (asking: Asking) => void;
 }
 
-/** Switches history on or off in partition 0, which the others follow, and responds with the status once all of them have. */
+/**
+ * Enables or disables history in partition 0, which the other partitions follow. Responds with the status once all have
+ * switched.
+ */
 export function switchHistory(
   { first, admin, status }: HistorySwitchParts,
   isEnabled: boolean,

@@ -14,10 +14,13 @@ import type { WriteEnd } from '../writes/waiting-writes.ts';
 import type { Admin } from './admin.ts';
 
 const lookEveryMs = 200;
-/** A command of the node itself is derived again if it has not been applied by then. */
+/** If one of the node's own commands is not applied within this time, the node computes it again. */
 const upkeepTimeoutMs = 2_000;
 
-/** A node's part in lock regions: the operator's requests, the leader's steps, and the record of which nodes have a front end. */
+/**
+ * Administers lock regions on one node: serves the operator's requests, proposes the next claim step as leader, and
+ * records which nodes serve the etcd or Consul API.
+ */
 export class LockRegions {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
@@ -64,7 +67,7 @@ export class LockRegions {
     return this.#partitions[0] as Partition;
   }
 
-  /** The cluster has one partition, and no split has begun. */
+  /** True if the cluster has one partition and no split has begun. */
   get #isWhole(): boolean {
     return this.#turn.slices.count === 1 && this.#first.state.header.split.modulus === 0;
   }
@@ -92,7 +95,10 @@ export class LockRegions {
     return false;
   }
 
-  /** Each node corrects its own entry, and the leader drops those of former members. */
+  /**
+   * Returns the next correction to the list of nodes with a front end. Each node corrects its own entry, and the leader
+   * removes the entries of former members.
+   */
   #frontEndChange(): { readonly node: NodeId; readonly isServing: boolean } | null {
     const { state, isLeader } = this.#first;
     const { node: own, region, hasFrontEnd = false } = this.#turn.options;
@@ -111,7 +117,10 @@ export class LockRegions {
   }
 }
 
-/** The first of `regions` in which a node serves the etcd or Consul API, for a message; null: there is none. */
+/**
+ * Describes, for an error message, the first node in `regions` that serves the etcd or Consul API. Returns null if
+ * there is none.
+ */
 export function frontEndIn(regions: readonly RegionId[], { state, turn }: Partition): string | null {
   const { node: own, region: ownRegion, hasFrontEnd } = turn.options;
   if (hasFrontEnd === true) return `node ${own} of ${ownRegion}`;

@@ -1,6 +1,6 @@
 import type { Partition } from '../partition.ts';
 
-/** What the partitions of a node come to together: see `Replica.metrics`. */
+/** Sums the metrics of a node's partitions. See `Replica.metrics`. */
 export function partitionMetrics(
   partitions: readonly Partition[],
 ): Readonly<Record<string, number>> & { readonly region_frames_malformed_total: number } {
@@ -12,7 +12,8 @@ export function partitionMetrics(
     reads_waiting: sum(({ counts }) => counts.readsWaiting),
     leader_partitions: sum(({ isLeader }) => (isLeader ? 1 : 0)),
     partitions_without_leader: sum(({ leader }) => (leader === null ? 1 : 0)),
-    // Those that a restart would find, too: it would need a majority of the outgoing voters.
+    // A configuration that is not durable yet counts too, because after a restart the node would still need a majority
+    // of the outgoing voters.
     joint_configurations: sum(({ config, isConfigDurable }) =>
       config.votersOutgoing.length > 0 || !isConfigDurable ? 1 : 0,
     ),

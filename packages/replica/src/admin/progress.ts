@@ -8,7 +8,7 @@ import type { Turn } from '../turn/turn.ts';
 type Report = Extract<ProgressMessage, { kind: 'progress' }>;
 
 const reportEveryMs = 250;
-/** An older report says nothing about the present. */
+/** Older reports are ignored as stale. */
 const reportAgeMsMax = 3_000;
 
 /**
@@ -47,7 +47,7 @@ export class Progress {
     this.#reports.set(partition, { ...report, atMs: this.#turn.now.monoMs });
   }
 
-  /** Every partition has everything that some other region had at some time. */
+  /** True if every partition has reached the positions that some other region once reported. */
   isCaughtUp(): boolean {
     return this.#existing().every(({ id, links }) =>
       this.#places.isAway(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),

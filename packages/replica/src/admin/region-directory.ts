@@ -33,10 +33,13 @@ interface RegionDirectoryParts {
 }
 
 const pollMs = 200;
-/** Longer than an election takes. */
+/** A node that reaches no leader for this long is stranded. This is longer than an election takes. */
 const strandedMs = 1_500;
 
-/** The regions as one node sees them: what it tells its owner, its clients and operators, and where frames go. */
+/**
+ * One node's view of all regions. It reports them to the server, clients and operators, and routes their frames to the
+ * partition leaders.
+ */
 export class RegionDirectory {
   readonly progress: Progress;
   readonly synchronization: Synchronization;
@@ -47,14 +50,16 @@ export class RegionDirectory {
   readonly #growth: Growth;
   readonly #lockRegions: LockRegions;
   readonly #voters: () => Voters;
-  /** As in the last result of {@link take}. */
+  /** The voters in the last result of {@link take}. */
   #toldVoters: Voters | null = null;
-  /** What others had applied of partitions that are not here when they answered, by partition. */
+  /**
+   * For each partition that this node does not host, the log positions that its replicas reported in their responses.
+   */
   readonly #elsewhere: Map<PartitionId, Map<ReplicaId, number>> = new Map();
   #isDue = true;
   #seenVersion = 0;
   malformedCount = 0;
-  /** When a frame of another region could last be handed to a leader, by the monotonic clock. */
+  /** The monotonic time at which this node could last reach a leader to forward frames to. */
   #leaderAtMs: number;
   #isStranded = false;
 
@@ -75,7 +80,10 @@ export class RegionDirectory {
     this.#isDue = true;
   }
 
-  /** Other regions send to any node. One that is cut off from its own region, and not from them, must let them choose another. */
+  /**
+   * Other regions may send to any node. A node that they can reach, but that is partitioned from its own region,
+   * reports itself as stranded so that they choose another node.
+   */
   tick(): void {
     this.progress.tick();
     this.synchronization.tick();
@@ -88,12 +96,12 @@ export class RegionDirectory {
     if (this.#voters() !== this.#toldVoters) this.#isDue = true;
   }
 
-  /** A batch was applied: what sessions may have seen has moved on. */
+  /** Notes that a batch was applied, which advances the positions that sessions may have seen. */
   applied(): void {
     this.#seenVersion++;
   }
 
-  /** The members of this region, which the other regions are told of. */
+  /** Sets this region's members, which are announced to the other regions. */
   setMembers(members: readonly DirectoryEntry[]): void {
     this.#turn.nodes = members
       .filter(({ peerUrl }) => peerUrl !== '')
@@ -101,7 +109,7 @@ export class RegionDirectory {
     this.#isDue = true;
   }
 
-  /** All regions, if they changed since the last call. */
+  /** Returns all regions if they have changed since the last call, and otherwise null. */
   take(): readonly RegionDirectoryEntry[] | null {
     if (!this.#isDue) return null;
     this.#isDue = false;
@@ -152,7 +160,7 @@ export class RegionDirectory {
     };
   }
 
-  /** Clients of this node have seen so much of what other nodes hold. */
+  /** Records the positions that this node's clients have seen in partitions on other nodes. */
   seenElsewhere(seen: Seen['partitions']): void {
     for (const { partition, positions } of seen) {
       let known = this.#elsewhere.get(partition);
@@ -166,7 +174,7 @@ export class RegionDirectory {
     }
   }
 
-  /** Any node takes frames; the leader of their partition acts on them. */
+  /** Any node accepts a frame, and relays it to the leader of its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array): void {
     const number = partitionOfFrame(frame);
     const partition = this.#partitionOf(number);
@@ -269,7 +277,7 @@ export class RegionDirectory {
     return this.#partitions[0]?.state.header.regions ?? new Map();
   }
 
-  /** `number`: of a slice. */
+  /** `number` identifies a hash range (`Slice`). */
   #partitionOf(number: PartitionId | null): Partition | null {
     const id = number === null ? null : this.#turn.slices.idOf(number);
     return id === null ? null : (this.#partitions[id] ?? null);

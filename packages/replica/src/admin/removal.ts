@@ -4,7 +4,10 @@ import type { Turn } from '../turn/turn.ts';
 
 const tellEveryMs = 500;
 
-/** Finds out whether this node was removed from its region. A removed node gets no more log entries, so its peers tell it, too. */
+/**
+ * Detects whether this node was removed from its region. A removed node receives no more log entries, so its peers also
+ * notify it directly.
+ */
 export class Removal {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
@@ -17,16 +20,21 @@ export class Removal {
     this.#partitions = partitions;
   }
 
-  /** The newer member list decides, so a peer that lags cannot turn away a new member, and a node that is added again serves again. */
+  /**
+   * The newer member list decides, so a lagging peer cannot shut out a new member, and a node that is added again
+   * resumes serving.
+   */
   isRemoved(members: readonly MemberRecord[]): boolean {
     const [first] = this.#partitions as [Partition];
     if (!first.isHere) return false;
     if (this.#absentAt > first.state.applied) return true;
-    // A founder has no member list until it has applied the region's first entries.
+    // A bootstrap member has no member list until it has applied the region's first entries.
     return members.length > 0 && !members.some(({ node }) => node === this.#turn.options.node);
   }
 
-  /** True if that is news. */
+  /**
+   * Records a peer's report that this node was not a member at `index`. Returns true if the report is new information.
+   */
   told(index: number): boolean {
     const { applied } = (this.#partitions[0] as Partition).state;
     const isNews = this.#absentAt <= applied && index > applied;

@@ -14,19 +14,23 @@ interface Admission {
 }
 
 /**
- * Lets a node that was down while a member was replaced accept the new incarnation (I15). That node still knows the old data directory,
- * and only a leader can tell it otherwise, which may be the new incarnation itself.
+ * Lets a node that was down while a member was replaced accept the new incarnation (I15). That node still expects the
+ * old data directory. Only a leader can update its member list, and the leader may be the new incarnation itself.
  *
- * A node therefore announces in its handshake that it was admitted, once no group counts on its predecessor's log any more. A node that
- * has only lost its disk never announces that, and a replaced one announces an index that the member list has passed.
+ * A node therefore announces in its handshake that it was admitted, once no group relies on its predecessor's log. A
+ * node that has merely lost its disk never announces that, and a node that was replaced announces an index that the
+ * member list has already passed.
  */
 export class Replacements {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
-  /** The index of this node's own admission; null: it is not complete. */
+  /** The index of this node's own admission, or null until all groups have admitted it. */
   #ownIndex: number | null;
-  /** The peers that were accepted by their announcement. They count until the member list is newer and differs. */
+  /**
+   * The peers that were accepted because of their announcement. An entry lasts until a newer member list contradicts
+   * it.
+   */
   readonly #accepted: Map<NodeId, Admission> = new Map();
 
   constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
@@ -36,7 +40,10 @@ export class Replacements {
     this.#ownIndex = decoded(count, turn.store.get(admittedKey));
   }
 
-  /** The epoch keeps nodes apart whose logs have different histories, and whose indices therefore cannot be compared. */
+  /**
+   * Returns the handshake words. They include the epoch, because the log indices of different epochs cannot be
+   * compared.
+   */
   words(): string[] {
     return this.#ownIndex === null ? [] : [`admitted=${this.#turn.epoch.value}.${this.#ownIndex}`];
   }
@@ -76,7 +83,7 @@ export class Replacements {
       if (index <= this.#applied && !isListed(members, node, replica)) this.#accepted.delete(node);
   }
 
-  /** The incarnation that {@link accept} has accepted; null: none. */
+  /** The incarnation that {@link accept} has accepted, or null if there is none. */
   acceptedAs(node: NodeId): ReplicaId | null {
     return this.#accepted.get(node)?.replica ?? null;
   }

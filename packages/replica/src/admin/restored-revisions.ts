@@ -11,8 +11,9 @@ export interface BackupRestore {
 }
 
 /**
- * Prepares a region for the keys of a backup. If its history began after the backup was saved, the backup comes from an earlier life,
- * whose revisions etcd and Consul clients may still hold. The region skips them, so that their watches end as compacted (I16).
+ * Prepares a region for the keys of a backup. If its history began after the backup was saved, the backup comes from an
+ * earlier incarnation, whose revisions etcd and Consul clients may still hold. The region skips those revisions, so
+ * that such clients' watches fail as compacted (I16).
  */
 export function skipEarlierRevisions(first: Partition, admin: Admin, restore: BackupRestore): void {
   const { turn, regionState } = first;

@@ -14,10 +14,13 @@ interface Parts {
   readonly quorumless: Quorumless;
 }
 
-/** By the rank of a slice and by log, how far it is applied. */
+/** Applied positions, by the rank of a hash range (see `rankOf`) and then by log. */
 type Ranked = Map<number, Map<ReplicaId, number>>;
 
-/** What a node has applied of each partition, as clients are told it: they know the roots alone. */
+/**
+ * Combines the applied positions of all partitions into one entry per initial partition (root), because clients know
+ * only those.
+ */
 export function seenOfRoots({ version, partitions }: Seen, parts: Parts): Seen {
   const { slices } = parts.turn;
   const ofRoot = ({ partition: root }: Seen['partitions'][number]): Seen['partitions'][number] => {
@@ -35,13 +38,16 @@ export function seenOfRoots({ version, partitions }: Seen, parts: Parts): Seen {
 }
 
 function raise(ranked: Ranked, rank: number, { origin, sequence }: Position): void {
-  // Shown with a rank it would be more than nothing, and a region that never heard of that log would lack it for ever.
+  // Encoding a rank would make position 0 nonzero, and a region that does not know the log could never reach it.
   if (sequence === 0) return;
   const logs = ranked.get(rank) ?? new Map<ReplicaId, number>();
   ranked.set(rank, logs.set(origin, Math.max(sequence, logs.get(origin) ?? 0)));
 }
 
-/** A session may have seen a slice before it split. The node has as much of that as of the half that lags. */
+/**
+ * Adds positions for hash ranges that have split, because a session may have seen a range before its split. The
+ * position of such a range is the lower of the positions of its halves.
+ */
 function addWholes(ranked: Ranked, slice: Slice, turn: Turn): ReadonlyMap<ReplicaId, number> {
   const rank = rankOf(slice, turn.slices.roots);
   if (turn.slices.of(slice.id).modulus > slice.modulus) {
@@ -55,8 +61,8 @@ function addWholes(ranked: Ranked, slice: Slice, turn: Turn): ReadonlyMap<Replic
 }
 
 /**
- * Up to which of its dots, as they are shown, all that this node has accepted is settled. One that it accepts later may be lower, in another
- * slice; so what is seen is told anew with each.
+ * Returns the dot, in the form that clients see, up to which all writes that this node accepted are settled. A later
+ * write in another hash range may get a lower dot, so the result is reported again after every accepted write.
  */
 function promotedIn(family: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
   const { slices, restored } = turn;

@@ -14,15 +14,19 @@ interface SynchronizationParts {
 }
 
 /**
- * Keeps `turn.isSynchronized`. A region that starts empty cannot know whether it is new or was rebuilt, so it is not synchronized until
- * it has caught up with another region, or an operator declares it the first. That never changes back.
+ * Maintains `turn.isSynchronized`. A region that starts empty cannot know whether it is new or was rebuilt. It is
+ * therefore not synchronized until it has caught up with another region, or an operator declares it the first region.
+ * The flag is never cleared.
  *
- * Each node stores the fact for itself and passes it to its peers. It is not part of the replicated state.
+ * Each node stores the flag itself and passes it to its peers. It is not part of the replicated state.
  */
 export class Synchronization {
   readonly #turn: Turn;
   readonly #parts: SynchronizationParts;
-  /** After a peer has reported that the region is synchronized: the partitions that this node has since caught up on, or is reading. */
+  /**
+   * For each partition, whether this node's catch-up read has completed. Null until a peer reports that the region is
+   * synchronized.
+   */
   #reads: Map<Partition, boolean> | null = null;
 
   constructor(turn: Turn, parts: SynchronizationParts) {
@@ -49,7 +53,7 @@ export class Synchronization {
     if (this.#isAlone() || this.#parts.progress.isCaughtUp() || this.#hasCaughtUpWithPeers()) this.declare();
   }
 
-  /** Marks the responses that show state, until the region is synchronized. Watches mark their own pages. */
+  /** Marks responses that contain state as `behind`, until the region is synchronized. Watches mark their own pages. */
   marked(answers: Effects['answers']): Effects['answers'] {
     if (this.#turn.isSynchronized) return answers;
     return answers.map(({ handle, answer }) => ({
@@ -65,7 +69,10 @@ export class Synchronization {
     for (const node of this.#turn.connected) this.peerUp(node);
   }
 
-  /** A node that joins may lack the configuration of its region, so only a member decides this. */
+  /**
+   * True if there is no other region. A joining node may lack its region's configuration, so only a member decides
+   * this.
+   */
   #isAlone(): boolean {
     const { regions, region: own } = this.#turn.options;
     const [first] = this.#parts.partitions as [Partition];

@@ -5,7 +5,7 @@ import { currentRelease, isFinalized, previousRelease, releaseText } from '../st
 import type { MemberRelease } from '../turn/announcement.ts';
 import { rosterMsMax } from '../turn/region-versions.ts';
 
-/** The versions of all regions and nodes, as the node of `first`, its partition 0, knows them. */
+/** Returns the versions of all regions and nodes, as far as this node knows them. `first` is partition 0. */
 export function upgradeStatus(first: PartitionCore): UpgradeStatus {
   const { turn, regionState } = first;
   const { clusterVersion } = regionState.header;
@@ -49,7 +49,10 @@ function shown({ node, release }: MemberRelease): RegionUpgrade['nodes'][number]
   return { node, release: release === null ? null : releaseText(release) };
 }
 
-/** The nodes and regions that are old or unreachable, by the announcements that have arrived since `sinceMs`. */
+/**
+ * Describes the nodes and regions that run an old release or are unreachable, based on the announcements received since
+ * `sinceMs`.
+ */
 export function obstaclesOf({ turn, regionState }: PartitionCore, sinceMs: number): string[] {
   const own = turn.options.region;
   const obstacles = obstaclesIn(own, regionState.memberReleases());

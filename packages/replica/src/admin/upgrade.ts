@@ -13,17 +13,20 @@ import { obstaclesOf, upgradeStatus } from './upgrade-status.ts';
 interface UpgradeParts {
   readonly partitions: readonly Partition[];
   readonly places: Places;
-  /** The cluster version or the rejection of a region has changed. */
+  /** Called when the cluster version or the rejection of a region has changed. */
   readonly onChange: () => void;
 }
 
 const lookEveryMs = 20;
-/** Messages between nodes may be lost. */
+/** Announcements are repeated, because messages between nodes may be lost. */
 const repeatEveryMs = 250;
 
 const ordered: ClusterVersion = { release: currentRelease, isOrdered: true };
 
-/** Decides when the cluster version rises: by an operator's command, because all regions are new, or because another region's has. */
+/**
+ * Decides when the cluster version rises: on an operator's command, when all regions are new, or when another region
+ * has raised its version.
+ */
 export class Upgrade {
   readonly #turn: Turn;
   readonly #parts: UpgradeParts;
@@ -31,7 +34,7 @@ export class Upgrade {
   #repeatedMs = Number.NEGATIVE_INFINITY;
   #changeCount = 0;
   #rejected = '';
-  /** The other partitions were last woken for this version of partition 0. */
+  /** The cluster version of partition 0 for which the other partitions were last woken. */
   #committed: ClusterVersion | null = null;
 
   constructor(turn: Turn, parts: UpgradeParts) {
@@ -43,7 +46,7 @@ export class Upgrade {
     return upgradeStatus(this.#first);
   }
 
-  /** Tells a peer whether the region is new. */
+  /** Reports to a peer whether the region is new. */
   tell(node: NodeId): void {
     const { versions } = this.#turn;
     if ((versions.releaseOf(node) ?? 0) >= currentRelease)
@@ -89,7 +92,9 @@ export class Upgrade {
     else this.#turn.send(leader, { kind: 'announcement', fields: { clusterVersion: versions.cluster } });
   }
 
-  /** Responds once every partition on this node has committed the version, or names what prevents that. */
+  /**
+   * Responds once every partition on this node has committed the version, or with an error that lists the obstacles.
+   */
   finalize(timeoutMs: number | null, { isOpen, answer }: Asking): void {
     const turn = this.#turn;
     const startMs = turn.now.monoMs;
@@ -124,7 +129,10 @@ export class Upgrade {
     return this.#parts.partitions[0] as Partition;
   }
 
-  /** A version that new regions chose needs an operator's order only to reach an older cluster. */
+  /**
+   * A version that new regions chose automatically needs an operator's command only in order to spread to an older
+   * cluster.
+   */
   get #isFinalEverywhere(): boolean {
     const { versions, regionVersions } = this.#turn;
     const others = this.#first.regionState.otherRegions({ withEvicted: false });

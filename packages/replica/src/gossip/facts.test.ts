@@ -7,7 +7,7 @@ function fact(name: number, version: number, size = 40): Fact {
   return { name, version, bytes: new Uint8Array(size).fill(version) };
 }
 
-/** A region of five in which all names are known and none is news. */
+/** Returns a five-node region in which every node knows a fact for every name, and dissemination has finished. */
 function knowingAll(): Network {
   const network = new Network({ size: 5, seed: 1 });
   for (let name = 0; name < factNamesMax; name++) network.process(network.node(0)).swim.spread(fact(name, 1));
@@ -23,7 +23,7 @@ test.each([
     const network = new Network({ size: 50, seed });
     network.loss = loss;
     const source = network.node(seed % 50);
-    // Among other facts, or the rotation alone would carry it.
+    // Spread the fact among others, or the rotation alone would deliver it.
     for (let name = 0; name <= 20; name++) network.process(source).swim.spread(fact(name, 1));
     return network.msUntilAll(({ node, facts }) => node === source || facts.has(20));
   });

@@ -1,25 +1,31 @@
 import { DecodeError, type ByteReader, type ByteWriter, type NodeId } from '@skerry/base';
 import { bool, bytes, count, node, optional, record, union, wide, type Field } from '../state/record.ts';
 
-/** What the sender believes of a node. A higher incarnation wins; within one, `suspected` wins. */
+/** The sender's view of one node's health. A higher incarnation wins. At equal incarnations, `suspected` wins. */
 export interface Claim {
   readonly node: NodeId;
   readonly incarnation: number;
-  /** Also of a node that the sender holds dead: each node comes to that verdict by itself. */
+  /** Also true if the sender considers the node dead, because each node reaches that verdict independently. */
   readonly suspected: boolean;
 }
 
-/** Something that all nodes are to know. The higher version of a name wins; one version must have one content. */
+/**
+ * A versioned value that gossip spreads to all nodes. For each name, the highest version wins. Equal versions must have
+ * equal bytes.
+ */
 export interface Fact {
-  /** 0 to `factNamesMax` - 1. */
+  /** An integer from 0 to `factNamesMax` - 1. */
   readonly name: number;
-  /** A safe integer, 0 or more. */
+  /** A non-negative safe integer. */
   readonly version: number;
   /** At most `factBytesMax`. */
   readonly bytes: Uint8Array;
 }
 
-/** `origin`: the node for which a helper pings, so that the helper need not remember it. `news` is not answered. */
+/**
+ * The type of a gossip message. In an indirect probe, `origin` is the node that requested it, so that the relaying node
+ * keeps no state. A `news` message gets no response.
+ */
 export type Purpose =
   | { readonly kind: 'ping'; readonly sequence: number; readonly origin: NodeId | null }
   | { readonly kind: 'ack'; readonly sequence: number; readonly origin: NodeId | null }
@@ -29,18 +35,18 @@ export type Purpose =
 export interface GossipMessage {
   readonly purpose: Purpose;
   readonly claims: readonly Claim[];
-  /** Facts that the sender learned lately. */
+  /** Facts that the sender learned recently. */
   readonly facts: readonly Fact[];
-  /** The name at which `rotation` begins. An ack has that of its ping. */
+  /** The fact name at which `rotation` begins. An ack echoes the cursor of its ping. */
   readonly cursor: number;
-  /** The sender's next facts by name, old or new. */
+  /** The sender's facts from `cursor` on, in name order and regardless of age. They repair missed updates. */
   readonly rotation: readonly Fact[];
 }
 
 export const incarnationMax: number = 2 ** 48 - 1;
 export const claimsMax = 24;
 export const factNamesMax = 1024;
-/** Of each list of facts in a message: how many, and their bytes together. */
+/** The limits of each list of facts in a message: the number of facts, and their total size in bytes. */
 export const factsMax = 32;
 export const factBytesMax = 1024;
 
@@ -85,12 +91,15 @@ const layout = record<GossipMessage>({
   rotation: facts,
 });
 
-/** Less than 5 KiB, whatever the number of nodes and facts. */
+/** Encodes a message in less than 5 KiB, regardless of the number of nodes and facts. */
 export function encodeGossip(writer: ByteWriter, message: GossipMessage): void {
   layout.write(writer, message);
 }
 
-/** Reads one message and leaves what follows; bytes of facts are views of the input. Throws {@link DecodeError}. */
+/**
+ * Reads one message and leaves any later bytes unread. The facts' bytes are views of the input. Throws {@link
+ * DecodeError}.
+ */
 export function decodeGossip(reader: ByteReader): GossipMessage {
   return layout.read(reader);
 }

@@ -1,11 +1,14 @@
 import { assertPresent } from '@skerry/base';
 import { factBytesMax, factNamesMax, factsMax, type Fact } from './message.ts';
 
-/** Keys of what changed lately. Each is pushed once, and rides on `rides` other messages (SWIM, section 4.1). */
+/**
+ * The keys of recent updates that still need dissemination. Each update is pushed once, and is piggybacked on `rides`
+ * other messages (SWIM, section 4.1).
+ */
 export class News<Key> {
-  /** Not yet pushed, the oldest first. */
+  /** Keys that have not been pushed yet, oldest first. */
   readonly #fresh = new Set<Key>();
-  /** Rides left, 1 or more; the key whose turn is next stands first. */
+  /** The number of messages (at least 1) on which each key is still to be piggybacked, in round-robin order. */
   readonly #riding = new Map<Key, number>();
 
   get hasFresh(): boolean {
@@ -17,7 +20,7 @@ export class News<Key> {
     this.repeat(key, rides);
   }
 
-  /** Rides without a push. */
+  /** Piggybacks the key on `rides` messages without pushing it. */
   repeat(key: Key, rides: number): void {
     this.#riding.set(key, rides);
   }
@@ -27,7 +30,7 @@ export class News<Key> {
     this.#riding.delete(key);
   }
 
-  /** The next keys for a push, or for another message, up to the first that does not fit. */
+  /** Takes the next keys to push (`fresh`) or to piggyback (`riding`), and stops at the first key that does not fit. */
   take(which: 'fresh' | 'riding', fits: (key: Key) => boolean): Key[] {
     const keys: Key[] = [];
     for (const key of which === 'fresh' ? this.#fresh : this.#riding.keys()) {
@@ -48,10 +51,10 @@ export class News<Key> {
   }
 }
 
-/** Facts in rotation on one message. */
+/** The maximum number of facts in one message's rotation. */
 const rotationMax = 8;
 
-/** The highest known version of each name. */
+/** Stores the highest known version of each fact. */
 export class Facts {
   readonly #byName: (Fact | undefined)[] = [];
   readonly #news = new News<number>();
@@ -60,10 +63,10 @@ export class Facts {
     return this.#news.hasFresh;
   }
 
-  /** The copy that is kept, or null if `fact` is not newer than what is known. */
+  /** Stores and returns a copy of `fact`, or returns null if it is not newer than the known version. */
   learn({ name, version, bytes }: Fact, rides: number): Fact | null {
     if (version <= (this.#byName[name]?.version ?? -1)) return null;
-    // Not `slice`: that of a Buffer is a view, and would keep a whole frame alive.
+    // Avoid `slice`: on a Buffer it returns a view, which would keep the whole frame in memory.
     const kept = { name, version, bytes: new Uint8Array(bytes) };
     this.#byName[name] = kept;
     this.#news.add(name, rides);
@@ -76,7 +79,7 @@ export class Facts {
     return this.#news.take(which, (name) => fits(factOf(name))).map(factOf);
   }
 
-  /** The first facts from the name `cursor` on; after the last name comes the first. */
+  /** Returns the facts from the name `cursor` on, wrapping around after the last name. */
   rotation(cursor: number): Fact[] {
     const fits = roomFor(rotationMax);
     const facts: Fact[] = [];
@@ -96,7 +99,10 @@ export function nameAfter(fact: Fact): number {
   return (fact.name + 1) % factNamesMax;
 }
 
-/** Counts facts into one list of a message, and says of each whether it still fits. */
+/**
+ * Returns a predicate that counts each fact toward one list of a message, and is true while the list stays within its
+ * limits.
+ */
 function roomFor(countMax: number): (fact: Fact) => boolean {
   let count = 0;
   let bytes = 0;

@@ -1,13 +1,14 @@
 /**
  * Failure detection by gossip: SWIM (Das, Gupta, Motivala 2002). It differs from the paper in three ways.
  *
- * 1. Every second probe goes to the *successor*, the next living node by name. Chance alone leaves a dead node
- *    unprobed for five periods once in 150 deaths; its predecessor probes it within two.
- * 2. News is also pushed at once, by each node that learns it, to its successor and two others. So the period can be long.
- * 3. Only suspicion spreads, never death. A node holds another dead when its own pings to that suspect brought no
- *    refutation. A node that was paused or cut off can thus make healthy nodes suspect at the others, but not dead.
+ * 1. Every second probe goes to the *successor*, the next live node by name. With random probes only, one dead
+ *    node in 150 stays unprobed for five periods. Its predecessor probes it within two.
+ * 2. Each node that learns of an update also pushes it immediately to its successor and two other nodes, so the
+ *    protocol period can be long.
+ * 3. Only suspicion spreads, never death. A node declares a suspect dead when its own pings bring no refutation.
+ *    A paused or partitioned node can thus make other nodes suspect a healthy node, but not declare it dead.
  *
- * Each wait begins when the message that it waits on is sent, so a pause of this process uses up one wait at most.
+ * Each timeout starts when its message is sent, so a pause of this process expires at most one timeout in a sequence.
  */
 import { assert, randomInt, randomShuffle, unreachable, type NodeId, type Random } from '@skerry/base';
 import {
@@ -24,15 +25,15 @@ import { Facts, nameAfter, News } from './news.ts';
 
 export type Health = 'alive' | 'suspect' | 'dead';
 
-/** Without loss, a single death is known after `suspectPings` + 4 periods at most, and the time of a push. */
+/** Without message loss, a single failure is detected within `suspectPings` + 4 periods, plus the time of one push. */
 export interface SwimTiming {
-  /** From one probe to the next, and between two pings to a suspect. */
+  /** The interval between probes, and between pings to a suspect. */
   readonly periodMs: number;
-  /** The wait for an ack before helpers are asked; they have the rest of the period. */
+  /** How long to wait for an ack before probing indirectly. The indirect probe gets the rest of the period. */
   readonly ackTimeoutMs: number;
-  /** Pings that a suspect may leave unanswered. */
+  /** The number of pings without a response after which a suspect is declared dead. */
   readonly suspectPings: number;
-  /** The least time between two pushes; news gathers meanwhile. */
+  /** The minimum interval between pushes. Updates accumulate in between. */
   readonly pushGapMs: number;
 }
 
@@ -43,28 +44,28 @@ export interface SwimOptions {
   readonly self: NodeId;
   readonly random: Random;
   readonly timing?: SwimTiming;
-  /** May lose, repeat and reorder. Also answers nodes that are not members. */
+  /** Sends a message, which may be lost, duplicated or reordered. It is also used to respond to non-members. */
   readonly send: (to: NodeId, message: GossipMessage) => void;
-  /** Not called when a member is added or removed. */
+  /** Called when a member's health changes, but not when a member is added or removed. */
   readonly onChange: (node: NodeId, health: Health) => void;
-  /** A higher version came from another node. */
+  /** Called when a newer version of a fact arrives from another node. */
   readonly onFact: (fact: Fact) => void;
 }
 
 interface Member {
   readonly node: NodeId;
-  /** The highest that was heard of; only the member itself raises it. */
+  /** The highest known incarnation. Only the member itself increments it. */
   incarnation: number;
   health: Health;
 }
 
-/** At `dueMs` the suspect is pinged, or is dead if no ping is left. */
+/** At `dueMs` the suspect is pinged again, or is declared dead if no pings are left. */
 interface Suspicion {
   dueMs: number;
   pingsLeft: number;
 }
 
-/** At `dueMs` helpers are asked, or the target is suspect if they were. */
+/** At `dueMs` an indirect probe starts. If it has already started (`helped`), the target becomes suspect. */
 interface Probe {
   readonly target: Member;
   readonly sequence: number;
@@ -72,41 +73,44 @@ interface Probe {
   helped: boolean;
 }
 
-/** The paper's k. */
+/** The number of nodes that relay an indirect probe: the paper's k. */
 const helperCount = 3;
 const pushCount = 3;
-/** Suspect and dead members in rotation on one message, for nodes that missed the news. */
+/** Each message reports up to this many suspect or dead members in rotation, for nodes that missed the update. */
 const doubtsMax = 4;
-/** Two more claims are of the sender and the receiver. */
+/** Two further claims are reserved for the sender and the receiver. */
 const claimNewsMax = claimsMax - doubtsMax - 2;
-/** Its ack ends no probe: sequences of probes begin at 1. */
+/** A ping whose ack completes no probe, because probe sequence numbers start at 1. */
 const plainPing: Purpose = { kind: 'ping', sequence: 0, origin: null };
 
-/** One node's view of who lives. Times are of a clock that never goes back. */
+/** One node's view of which members are alive. All times come from a monotonic clock. */
 export class Swim {
   readonly #options: SwimOptions;
   #timing: SwimTiming;
-  /** All but this node, in the order of the ring: by name, beginning after this node. */
+  /** All other members in ring order: sorted by name, starting after this node. */
   #members = new Map<NodeId, Member>();
-  /** Exactly the members that are suspect. */
+  /** Has an entry for exactly the members that are suspect. */
   readonly #suspicions = new Map<Member, Suspicion>();
-  /** Above every incarnation in which this node is known to be suspected. */
+  /** Higher than every incarnation in which this node is known to be suspected. */
   #incarnation = 0;
-  /** The incarnation rose since the last push. */
+  /** True if the incarnation has risen since the last push. */
   #refuted = false;
-  /** Who is left in this pass of the round robin. */
+  /** The members that this round-robin pass has not probed yet. */
   #round: Member[] = [];
   #probe: Probe | null = null;
-  /** Of the last period. Begins at random, so that an ack to an earlier life ends no probe. */
+  /**
+   * The sequence number of the last period. It starts at a random value, so that an ack for a ping from before a
+   * restart completes no probe.
+   */
   #sequence: number;
   #periodDueMs = Infinity;
   #pushAllowedMs = 0;
-  /** Holds members only. */
+  /** Health updates to disseminate, for current members only. */
   readonly #news = new News<Member>();
   readonly #facts = new Facts();
-  /** The name from which this node asks for facts next. */
+  /** The fact name from which this node requests the next rotation. */
   #cursor = 0;
-  /** Counts the doubts that were sent in rotation. */
+  /** The number of rotating claims about suspect or dead members sent so far, which selects the next one. */
   #doubtsSent = 0;
 
   constructor(options: SwimOptions) {
@@ -117,7 +121,10 @@ export class Swim {
     this.#sequence = options.random.uint32();
   }
 
-  /** When `tick` has work next: perhaps in the past, Infinity without other members. Any call may change it. */
+  /**
+   * The next time at which `tick` has work. It may be in the past, and is Infinity without other members. Any call may
+   * change it.
+   */
   get nextDueMs(): number {
     if (this.#members.size === 0) return Infinity;
     let dueMs = this.#probe?.dueMs ?? this.#periodDueMs;
@@ -125,12 +132,12 @@ export class Swim {
     return this.#hasFresh ? Math.min(dueMs, this.#pushAllowedMs) : dueMs;
   }
 
-  /** This node is alive; a node that is no member is dead. */
+  /** Reports this node as alive, and a non-member as dead. */
   healthOf(node: NodeId): Health {
     return node === this.#options.self ? 'alive' : (this.#members.get(node)?.health ?? 'dead');
   }
 
-  /** New members begin alive. `nodes` may include this node. */
+  /** New members start as alive. `nodes` may include this node. */
   setMembers(nodes: Iterable<NodeId>, nowMs: number): void {
     const { self, random } = this.#options;
     const sorted = [...nodes].sort();
@@ -147,14 +154,14 @@ export class Swim {
     if (before.size === 0) this.#periodDueMs = nowMs + randomInt(random, 0, this.#timing.periodMs);
   }
 
-  /** Stretches the period until it covers a probe through a helper, which takes two round trips. */
+  /** Stretches the period until it covers an indirect probe, which takes two round trips. */
   setRoundTrip(ms: number): void {
     const timing = this.#options.timing ?? defaultSwimTiming;
     const factor = Math.max(1, (2 * ms) / timing.periodMs);
     this.#timing = { ...timing, periodMs: factor * timing.periodMs, ackTimeoutMs: factor * timing.ackTimeoutMs };
   }
 
-  /** Tells all nodes of `fact`, from the next tick on, unless that version or a higher one is known. */
+  /** Spreads `fact` to all nodes, starting in the next tick, unless the same or a higher version is already known. */
   spread(fact: Fact): void {
     const { name, version, bytes } = fact;
     assert(Number.isInteger(name) && name >= 0 && name < factNamesMax, 'not the name of a fact', { name });
@@ -176,7 +183,7 @@ export class Swim {
     if (this.#hasFresh && nowMs >= this.#pushAllowedMs) this.#push(nowMs);
   }
 
-  /** `from` need not be a member: the directory of this node may be behind. */
+  /** `from` need not be a member, because this node's member list may be stale. */
   receive(from: NodeId, message: GossipMessage, nowMs: number): void {
     const { purpose, cursor, rotation } = message;
     for (const claim of message.claims) this.#hear(claim, nowMs);
@@ -194,7 +201,7 @@ export class Swim {
         const last = rotation.at(-1);
         if (last === undefined || cursor !== this.#cursor) return;
         this.#cursor = nameAfter(last);
-        // Who missed these facts has probably missed the next ones too.
+        // A node that missed these facts has probably missed the next ones too, so request them immediately.
         if (wasBehind) this.#send(from, plainPing);
         return;
       }
@@ -209,7 +216,7 @@ export class Swim {
     return this.#refuted || this.#news.hasFresh || this.#facts.hasFresh;
   }
 
-  /** The paper's λ log n. */
+  /** The number of messages on which an update is piggybacked: the paper's λ log n. */
   get #rides(): number {
     return Math.ceil(Math.log2(this.#members.size + 2));
   }
@@ -218,7 +225,10 @@ export class Swim {
     return [...this.#members.values()].filter(({ health }) => health === 'alive');
   }
 
-  /** Dead members stay in the round robin (section 4.3): so the sides of a healed partition find each other. */
+  /**
+   * Dead members stay in the round robin (section 4.3), so that both sides find each other after a network partition
+   * heals.
+   */
   #beginPeriod(nowMs: number): void {
     this.#periodDueMs = nowMs + this.#timing.periodMs;
     const sequence = ++this.#sequence;
@@ -247,7 +257,7 @@ export class Swim {
     }
   }
 
-  /** Section 4.2. */
+  /** Merges a claim about a member by the rules of section 4.2. */
   #hear(claim: Claim, nowMs: number): void {
     if (claim.node === this.#options.self) return this.#refute(claim);
     const member = this.#members.get(claim.node);
@@ -262,7 +272,10 @@ export class Swim {
     else if (member.health !== 'dead') this.#setHealth(member, 'suspect', nowMs);
   }
 
-  /** Every message tells its receiver what the sender believes of it: so a restarted node finds its incarnation again. */
+  /**
+   * Raises this node's incarnation to refute a suspicion. Every message includes the sender's claim about the receiver,
+   * so a restarted node also recovers its incarnation here.
+   */
   #refute({ incarnation, suspected }: Claim): void {
     const needed = Math.min(incarnation + Number(suspected), incarnationMax);
     if (needed <= this.#incarnation) return;
@@ -279,7 +292,7 @@ export class Swim {
     this.#options.onChange(member.node, health);
   }
 
-  /** True if any was new. */
+  /** Stores the facts, and returns true if any was new. */
   #learn(facts: readonly Fact[]): boolean {
     const learned = facts.flatMap((fact) => this.#facts.learn(fact, this.#rides) ?? []);
     for (const fact of learned) this.#options.onFact(fact);
@@ -306,7 +319,10 @@ export class Swim {
     this.#post(to, { purpose, cursor, ...this.#takeNews('riding') });
   }
 
-  /** Adds what every message has. */
+  /**
+   * Sends a message with the parts that all messages have: claims about the sender, the receiver and suspects, and the
+   * rotation.
+   */
   #post(to: NodeId, { purpose, cursor, claims: news, facts }: Omit<GossipMessage, 'rotation'>): void {
     const claims = [{ node: this.#options.self, incarnation: this.#incarnation, suspected: false }, ...news];
     const receiver = this.#members.get(to);

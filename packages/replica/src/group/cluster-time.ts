@@ -1,17 +1,17 @@
 /**
- * The cluster time of one partition (thesis 6.3), as this node knows it: milliseconds that start at 0 with the cluster and
- * advance with monotonic clocks alone, while there is a leader. So a wall clock that is wrong, or a region that was
- * switched off, ends no session and no lease.
+ * This node's estimate of one partition's cluster time (Raft thesis, section 6.3). Cluster time starts at 0 ms with the
+ * cluster, and advances only by monotonic clocks and only while there is a leader. A wrong wall clock or a powered-off
+ * region therefore expires no session or lease.
  *
- * A node counts on from the last entry that it applied. That was read from the proposer's time before, so no node is ever
- * ahead of the leader that wrote the entry: a lease never ends early, whoever leads next.
+ * A node extrapolates from the last entry that it applied. The leader read that entry's time earlier, so no node is
+ * ever ahead of that leader, and a lease never expires early under a new leader.
  */
 export class ClusterTime {
   #baseMs: number;
   #sinceMs: number;
   #runs = false;
 
-  /** `clusterMs` is that of the applied state; `nowMs` is on the monotonic clock, here and below. */
+  /** `clusterMs` is the time of the applied state. `nowMs` is monotonic time in all methods. */
   constructor(clusterMs: number, nowMs: number) {
     this.#baseMs = clusterMs;
     this.#sinceMs = nowMs;
@@ -22,15 +22,15 @@ export class ClusterTime {
   }
 
   /**
-   * The applied state has come to `clusterMs`. It counts also where this node had counted further: it may have been cut
-   * off from a leader that it still believed in.
+   * Resets the estimate to the time of the applied state. This can move it backward, because the node may have kept
+   * counting while partitioned from the leader.
    */
   applied(clusterMs: number, nowMs: number): void {
     this.#baseMs = clusterMs;
     this.#sinceMs = nowMs;
   }
 
-  /** A leader is known, or none is. */
+  /** The time advances only while a leader is known. */
   setRunning(runs: boolean, nowMs: number): void {
     if (runs === this.#runs) return;
     this.#baseMs = this.at(nowMs);

@@ -5,7 +5,7 @@ import type { Turn } from '../turn/turn.ts';
 /** Entries that are committed and not yet applied, in order. */
 export class Committed {
   readonly #turn: Turn;
-  /** `config`: comes into force with the entry. */
+  /** `config` is the configuration that takes effect with the entry. */
   readonly #entries: Fifo<{ readonly entry: Entry; readonly config: ConfigState | null }> = new Fifo();
 
   constructor(turn: Turn) {
@@ -25,7 +25,10 @@ export class Committed {
     this.#entries.clear();
   }
 
-  /** The first one of a turn in any case, more as long as that has time and `apply` answers true. False: none was applied. */
+  /**
+   * Applies entries while the turn has time and `apply` returns true. The turn's first entry is applied regardless of
+   * time. Returns false if no entry was applied.
+   */
   apply(apply: (entry: Entry, config: ConfigState | null) => boolean): boolean {
     const turn = this.#turn;
     if (this.isEmpty || (turn.hasApplied && !turn.hasTime())) return false;

@@ -9,8 +9,9 @@ import type { Slice } from '../state/slice.ts';
 import type { RegionState } from './region-state.ts';
 
 /**
- * What the parts of a partition share: where it stands in its raft group, and the state that it has applied. `partition.ts` makes the
- * parts and keeps this up to date. A part reads it, and of other parts it knows only what it was given.
+ * The view of a partition that its components share: its status in the Raft group, and its applied state.
+ * `partition.ts` creates the components and keeps this up to date. A component only reads it, and knows other
+ * components only if they are passed to it.
  */
 export interface PartitionCore {
   readonly id: PartitionId;
@@ -19,21 +20,21 @@ export interface PartitionCore {
   readonly clock: HybridClock;
   readonly clusterTime: ClusterTime;
   readonly raft: Raft;
-  /** Another one after a snapshot. */
+  /** Replaced when a snapshot is installed. */
   readonly state: StateMachine;
-  /** The keys of that state. */
+  /** The hash range that `state` covers. */
   readonly slice: Slice;
   readonly leader: NodeId | null;
   readonly isLeader: boolean;
   readonly currentTerm: number;
   readonly config: ConfigState;
-  /** Commands can be handed to a leader that is likely to commit them. */
+  /** True if commands can be sent to a leader that is likely to commit them. */
   readonly canPropose: boolean;
   readonly proposals: ProposalQueue;
   readonly linkCounters: LinkCounters;
 }
 
-/** What has happened between a partition and other regions since the start, for the metrics. */
+/** Metrics of a partition's replication with other regions since the node started. */
 export class LinkCounters {
   /** Batches that did not follow the entries received before. */
   gaps = 0;
@@ -41,27 +42,28 @@ export class LinkCounters {
   malformed = 0;
   /** Digests that differed at equal positions. */
   mismatches = 0;
-  /** Times that another region knew this region's log differently. */
+  /** The number of times that this region proposed a new log because its own was set back, as after a restore. */
   setBacks = 0;
   exchanges = 0;
   exchangedValues = 0;
 }
 
-/** The leader's way into the log. */
+/** The queue through which the leader appends commands to the log. */
 export interface ProposalQueue {
   /**
-   * An encoded command. False: too much waits already. `write`: the call of this node behind it, whose `sends` are told if it comes back.
-   * `operations`, `decodes`: how many writes it brings, and what it makes nodes decode in bytes.
+   * Queues an encoded command, or returns false if the queue is full. `write` is the local request behind the command,
+   * if any; its `sends` is decremented if the command is dropped. `cost` gives the number of writes in the command, and
+   * the bytes that nodes must decode to apply it.
    */
   add(
     command: Uint8Array,
     write: { sends: number } | null,
     cost?: { readonly operations?: number; readonly decodes?: number },
   ): boolean;
-  /** A command of the leader itself. */
+  /** Proposes a command that the leader itself originates. */
   proposeOwn(command: Command): void;
-  /** Several of them, in one entry. False: raft did not take it. */
+  /** Proposes several of the leader's own commands in one entry. Returns false if Raft rejected the entry. */
   proposeTogether(commands: readonly Command[]): boolean;
-  /** Nothing may be written until the region has begun another log. */
+  /** True if writes are blocked until the region has started a new region log. */
   readonly isLogOver: boolean;
 }

@@ -9,39 +9,46 @@ import type { PartitionCore } from './core.ts';
 type Leave = Extract<PeerMessage, { kind: 'leave' }>;
 type Left = Extract<PeerMessage, { kind: 'left' }>;
 
-/** The node has written that it begins this life, in which it asks `leader` to let it go. */
+/** The node has durably started the membership generation `life`, and may now ask `leader` to remove it. */
 export interface LifeBegun {
   readonly kind: 'lifeBegun';
   readonly leader: NodeId;
   readonly life: number;
 }
 
-/** What a node's part in the group is at the moment. */
+/** The members of `Partition` that a departure uses. */
 interface Part extends PartitionCore {
   afterDisk(effect: LifeBegun): void;
 }
 
 const askAgainMs = 100;
-/** It may be a voter again by now, and the others may need it: then it follows on, and asks another time. */
+/**
+ * How long a node stays paused without being removed. It may have become a voter again, which the group may need, so it
+ * then resumes following and retries later.
+ */
 const standStillMsMax = 1_000;
 
 /**
- * How a node leaves a group and forgets what it held, so that nobody counts on it afterwards.
+ * Removes this node's replica from a group, so that the group never relies on data that the node has discarded.
  *
- * 1. It is a learner, and what it acknowledges decides nothing. It begins a new life in the group: a number, which all that it says
- *    from then on carries. It stands still, which is to say that it acknowledges nothing, and asks the leader to leave.
- * 2. The leader takes it off the members, and then says so. From then on it hears nothing of the node's earlier lives: an
- *    acknowledgement that comes late would be taken for one of what the node gets when it comes again.
- * 3. The node empties its folder. Term and vote stay: it may come again, and votes once in a term.
+ * 1. The node is a learner, so its acknowledgements decide nothing. It increments its *life*, a membership
+ *    generation that all its later messages carry. It pauses (acknowledges nothing) and asks the leader to remove it.
+ * 2. The leader removes the node and confirms that. It then ignores messages from the node's earlier generations,
+ *    because a delayed acknowledgement could be mistaken for a new one if the node is added again.
+ * 3. The node deletes its replica. It keeps its term and vote, so that it still votes only once per term if it
+ *    is added again.
  */
 export class Departure {
   readonly #part: Part;
-  /** How often this node began to leave. */
+  /** The membership generation: the number of times that this node has started to leave. */
   #life: number;
-  /** Since when it has stood still; null: it follows. */
+  /** The time at which the node paused, or null while it follows the leader. */
   #stillSinceMs: number | null = null;
   #askedMs = Number.NEGATIVE_INFINITY;
-  /** Leader: the first life of each node that is heard. One that comes with an empty disk has another incarnation, and begins anew. */
+  /**
+   * On the leader, the lowest generation accepted from each removed node. It does not apply to a new incarnation, which
+   * has an empty disk and starts again at 0.
+   */
   readonly #heardFrom: Map<NodeId, { readonly life: number; readonly replica: ReplicaId | null }> = new Map();
 
   constructor(part: Part) {
@@ -53,36 +60,40 @@ export class Departure {
     return this.#stillSinceMs !== null;
   }
 
-  /** What raft says to others, with the life in which it is said. */
+  /** Wraps an outgoing Raft message with the current membership generation. */
   signed(message: Message): PeerMessage {
     const { id: partition } = this.#part;
     const life = this.#life;
     return life === 0 ? { kind: 'raft', partition, message } : { kind: 'raftOf', partition, life, message };
   }
 
-  /** What raft is to hear of a message; null: nothing. */
+  /** Filters an incoming message. Returns the message to pass to Raft, or null to drop it. */
   heard(from: NodeId, said: Extract<PeerMessage, { kind: 'raft' | 'raftOf' }>): Message | null {
     if (this.isStill || !this.#isHeard(from, said.kind === 'raft' ? 0 : said.life)) return null;
     const { message } = said;
     if (!isJoining(this.#part.config)) return message;
-    // Whoever holds nothing yet may have lost its disk, and what it acknowledged: to it, an empty log is as good as any.
+    // A node without state must not vote: it may have lost entries that it acknowledged, and would accept any
+    // candidate's log.
     if (message.kind === 'preVote' || message.kind === 'vote') return this.#isUnharmed ? message : null;
-    // It may have been said before this node forgot what it had.
+    // Ignore the commit index, because the heartbeat may predate the deletion of this node's log.
     return message.kind === 'heartbeat' ? { ...message, commit: logIndex(0) } : message;
   }
 
-  /** It has been a member since a split made the group, and was never sent anything. The others may need its vote to send it that. */
+  /**
+   * True if the node has been a member since a split created the group, and has never received any of its data. It may
+   * vote, because the group may need its vote to elect a leader that sends the data.
+   */
   get #isUnharmed(): boolean {
     return this.#life === 0 && this.#part.turn.slices.isUnharmed(this.#part.id);
   }
 
-  /** False: a node has forgotten since what it says here. */
+  /** False if the sender has discarded its replica since it sent a message in generation `life`. */
   #isHeard(from: NodeId, life: number): boolean {
     const first = this.#heardFrom.get(from);
     return first === undefined || life >= first.life || first.replica !== this.#part.state.admittedAs(from);
   }
 
-  /** Called again and again as long as the node wants to leave. `leader`: as far as is known. */
+  /** Requests removal. Call this repeatedly while the node wants to leave. `leader` is the last known leader. */
   ask(leader: NodeId | null): void {
     const { id, turn } = this.#part;
     const { monoMs } = turn.now;
@@ -106,12 +117,12 @@ export class Departure {
     if (this.isStill && life === this.#life) turn.send(leader, { kind: 'leave', partition: id, life });
   }
 
-  /** It is wanted again. */
+  /** Cancels the departure, because the replica is needed again. */
   stay(): void {
     this.#stillSinceMs = null;
   }
 
-  /** Leader: a node asks to leave. */
+  /** Handles a node's removal request on the leader. */
   asked(from: NodeId, { life }: Leave, isWanted: boolean): void {
     const { id, turn, raft, config, isLeader, state } = this.#part;
     if (!isLeader || !raft.quorumActive()) return;
@@ -121,7 +132,7 @@ export class Departure {
     } else if (!isWanted && config.learners.includes(from)) raft.proposeConfig([{ kind: 'remove', id: from }]);
   }
 
-  /** True: it was let go, and acknowledged nothing since it asked. */
+  /** True if the message confirms this node's removal, and the node has acknowledged nothing since its request. */
   isLetGo({ life, term }: Left): boolean {
     return this.isStill && life === this.#life && term >= this.#part.raft.status().term;
   }

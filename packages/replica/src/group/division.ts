@@ -6,17 +6,19 @@ import { decodeHeader } from '../state/header.ts';
 import { halvesOf } from '../state/slice.ts';
 import { raftKeys, stateKeys } from '../store/keys.ts';
 
-/** With so many batches on their way to the disk, the copy waits. */
+/** The copy pauses while this many storage batches are in flight. */
 const underWayMax = 2;
 
 /**
- * One node's share of the work when a partition splits.
+ * Performs a partition split on one node.
  *
- * 1. `splitBegin` is applied. The node copies the half that is to go, a step in each tick, and what is written to it meanwhile.
- * 2. The leader has its copy, and says `splitClose`. Transactions that hold keys end; then the split is due, at the same entry everywhere.
- * 3. The node applies no more until its copy is whole. In one batch the copy becomes the state of a new group, with the members of this one and
- *    a log that begins at that entry.
- * 4. What has gone is deleted here, a step in each tick.
+ * 1. `splitBegin` is applied. The node copies the departing half of the keys, one step per tick, including writes
+ *    that arrive meanwhile.
+ * 2. When the leader's copy is ready, it proposes `splitClose`. Once transactions have released their keys, the
+ *    split is due, at the same entry on every replica.
+ * 3. The node applies no more entries until its copy is complete. In one batch, the copy becomes the state of a new
+ *    group with the same members, whose log begins at that entry.
+ * 4. The node deletes the moved keys from this partition, one step per tick.
  */
 export class Division {
   readonly #partition: PartitionCore;
@@ -40,13 +42,13 @@ export class Division {
     return this.#copy?.isReady === true;
   }
 
-  /** The disk keeps up. */
+  /** True if the disk has space and is keeping up. */
   get canGoOn(): boolean {
     const { storageFull, store } = this.#partition.turn;
     return !storageFull && store.underWayCount < underWayMax;
   }
 
-  /** Of the copy, if there is to be one; else of the sweep. */
+  /** Runs one step of the copy during a split, and otherwise one step of deleting the moved keys. */
   step(): void {
     const { state, turn, slice } = this.#partition;
     if (!this.isAtWork || !this.canGoOn) return;
@@ -55,7 +57,7 @@ export class Division {
     if (isKept || this.isDue) (this.#copy ??= new HalfCopy(state, isKept)).step();
   }
 
-  /** Step 3. The partition has to open its state anew. */
+  /** Performs step 3. The partition must reopen its state afterwards. */
   finish(): void {
     const { state, turn, slice } = this.#partition;
     const [, { id }] = halvesOf(slice);
@@ -69,8 +71,10 @@ export class Division {
   }
 
   /**
-   * n2 has acknowledged the entry that splits, and gets a snapshot of after it, which has one half. Its own state and log may be the last
-   * copy of the other half. So it learns from the snapshot that the entry is committed, and goes on with its log. Answers what raft is to hear.
+   * Returns the snapshot message to pass to Raft. A follower may have acknowledged the split entry and then receive a
+   * later snapshot, which contains only one half. Its own state and log may be the last copy of the other half. In that
+   * case the message is changed to show only that the split entry is committed, so that the follower continues with its
+   * own log.
    */
   inPlaceOf(
     message: SnapshotMessage,
@@ -83,7 +87,10 @@ export class Division {
     return { ...message, meta: { ...message.meta, index: logIndex(cut.index), term: term(cut.term) } };
   }
 
-  /** The state is another one, or the half has come about without the copy. */
+  /**
+   * Abandons the copy and restarts the deletion of moved keys. Call this when the state was replaced, or the new
+   * partition was created without the copy.
+   */
   restart(): void {
     this.#copy?.stop();
     this.#copy = null;

@@ -2,21 +2,24 @@ import type { NodeId, PartitionId } from '@skerry/base';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { RegionState } from './region-state.ts';
 
-/** What a partition tells its replica. */
+/** The events that a partition reports to its node. */
 export interface PartitionEvents<Partition> {
   /** A batch was applied. */
   onApplied(partition: Partition, batch: AppliedBatch): void;
   /** The applied state was replaced by a snapshot. */
   onInstalled(partition: Partition): void;
-  /** A snapshot is of after a split that this node has not seen. `wasHere`: it had a state before. */
+  /**
+   * An installed snapshot includes a split that this node has not applied. `wasHere` is true if the node already had
+   * state for the partition.
+   */
   onMissedSplit(partition: Partition, wasHere: boolean): void;
-  /** The group goes on without this node: another object, which has nothing, is to take the place of this one. */
+  /** The group has removed this node. The node must replace this object with an empty partition. */
   onLetGo(partition: Partition): void;
-  /** Leader or members changed. */
+  /** The leader or the members changed. */
   onTopology(partition: Partition): void;
 }
 
-/** What a partition needs of the whole node. */
+/** The services of the node that a partition uses. */
 export interface PartitionHost {
   readonly regionState: RegionState;
   /**

@@ -5,24 +5,27 @@ import type { Turn } from '../turn/turn.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 
 /**
- * The configuration of a node that has none yet: a group of somebody else, so it neither votes for itself nor
- * campaigns. The snapshot that it is sent brings the true one.
+ * The placeholder configuration of a joining node. It does not include the node, which therefore never campaigns. The
+ * first snapshot brings the real configuration.
  */
 export const joiningConfig: ConfigState = simpleConfig([nodeId('joining')]);
 
-/** The node is yet to be told who the members are, and to be given their state. */
+/** True if the node has not yet received the group's members and state. */
 export function isJoining({ voters }: ConfigState): boolean {
   return voters.some((voter) => joiningConfig.voters.includes(voter));
 }
 
-/** Sooner known than that nothing was heard from them: a reset connection tells at once. */
+/**
+ * True if this node is connected to a majority. A connection reset shows a lost quorum sooner than missing heartbeat
+ * responses do.
+ */
 export function isMajorityConnected({ options, connected }: Turn, { voters, votersOutgoing }: ConfigState): boolean {
   const reaches = (group: readonly NodeId[]): boolean =>
     group.filter((voter) => voter === options.node || connected.has(voter)).length * 2 > group.length;
   return reaches(voters) && (votersOutgoing.length === 0 || reaches(votersOutgoing));
 }
 
-/** The voter that is furthest along, for a leader to hand over to; null: there is none. */
+/** Returns the most up-to-date reachable voter as the target of a leadership transfer, or null if there is none. */
 export function successorOf(raft: Raft, { connected, peersFull }: Turn): NodeId | null {
   const { peers, config } = raft.status();
   const candidates = peers
@@ -32,25 +35,29 @@ export function successorOf(raft: Raft, { connected, peersFull }: Turn): NodeId 
 }
 
 const reconcileEveryMs = 100;
-/** A leader that was removed and hears of it hands on sooner. */
+/**
+ * How long members wait before they replace a removed leader. A leader that learns of its removal steps down sooner.
+ */
 const strangerMsMax = 2_000;
-/** So that members do not all take over at once, each waits longer than the one before it in the directory. */
+/**
+ * Each member waits this much longer than the previous one in the directory, so that they do not all campaign together.
+ */
 const takeOverStepMs = 300;
 /** A learner this close to the end of the log becomes a voter. */
 const caughtUpEntries = 64;
 
 /**
- * Brings a partition's raft group in line with the member directory. The directory says what the operator wants; each
- * leader takes the next step towards it, so a change survives the loss of any leader half-way.
+ * Reconciles a partition's Raft group with the member directory, which holds the operator's desired members. Each
+ * leader takes the next step toward it, so a change survives the loss of a leader midway.
  */
 export class Membership {
   readonly #partition: PartitionCore;
   /** The directory, owned by partition 0 and known to all partitions of the node. */
   #wanted: readonly MemberRecord[] = [];
-  /** Who is to vote of them; null: all but learners. */
+  /** The members that should vote in this group, or null for all members except learners. */
   #holders: readonly NodeId[] | null = null;
   #lastMs = 0;
-  /** Since when the group's leader has not been in the directory. */
+  /** The time since which the group's leader has been missing from the directory. */
   #strangerSinceMs: number | null = null;
 
   constructor(partition: PartitionCore) {
@@ -68,7 +75,7 @@ export class Membership {
     return this.#strangerSinceMs !== null;
   }
 
-  /** What the node is to be in this group; null: nothing. */
+  /** The node's desired role in this group, or null if it should not be a member. */
   wantedAs(node: NodeId): 'voter' | 'learner' | null {
     const member = this.#wanted.find((one) => one.node === node);
     return member === undefined ? null : this.#roleOf(member);
@@ -80,10 +87,11 @@ export class Membership {
   }
 
   /**
-   * A leader that was removed does not learn of it if it was cut off at that moment: from then on partition 0 sends it nothing,
-   * and it would lead this group for ever. So a member takes over.
+   * Replaces a leader that is not in the directory. A leader that was removed while partitioned never learns of it,
+   * because partition 0 sends it nothing more, and it would lead this group forever.
    *
-   * The leader of partition 0 always knows the current members. If this node does not list it, this node has missed its addition.
+   * Partition 0 is exempt, because its leader always knows the current members. If this node does not list that leader,
+   * this node has missed its addition.
    */
   takeOver(): void {
     const { id, turn, config, raft, leader } = this.#partition;
@@ -113,11 +121,11 @@ export class Membership {
     if (change.length > 0) raft.proposeConfig(change);
   }
 
-  /** A new cluster's directory has nobody: its first members are those of the configuration. */
+  /** Fills a new cluster's empty directory with the members of the Raft configuration. */
   #seed(): void {
     const { id, config, proposals } = this.#partition;
     if (id !== 0) return;
-    // In one entry: whoever is not in a directory that has somebody is removed.
+    // Use one entry, because any member that a non-empty directory lacks is removed.
     proposals.proposeTogether([
       ...config.voters.map((node) => ({ kind: 'memberSet' as const, member: blankMember(node, false) })),
       ...config.learners.map((node) => ({ kind: 'memberSet' as const, member: blankMember(node, true) })),
@@ -125,8 +133,9 @@ export class Membership {
   }
 
   /**
-   * The member whose incarnation is not the wanted one has lost its data: it leaves before it comes again. So does one
-   * that never told its incarnation, if the operator named one: whoever voted under the name until now was another.
+   * True if the group has admitted a different incarnation than the directory's. That member has lost its data, so it
+   * must be removed before it is added again. The same applies if the operator named an incarnation and the member
+   * never announced one, because a different incarnation has voted under that name so far.
    */
   #isReplaced(member: MemberRecord): boolean {
     if (member.replica === null) return false;
@@ -165,15 +174,17 @@ export class Membership {
   }
 
   /**
-   * Voters that are to hold the partition no more, as soon as all vote who take their place, in the same change. They follow as
-   * learners until they have handed on what is under way there, and ask to leave (see `departure.ts`).
+   * Demotes the voters that should no longer host the partition, as soon as all their replacements are voters or become
+   * voters in the same change. They remain learners until they have finished their work in progress, and then request
+   * removal (see `departure.ts`).
    */
   #relieved({ voters }: ConfigState, change: readonly MemberChange[]): MemberChange[] {
     const votes = (id: NodeId): boolean =>
       voters.includes(id) || change.some((one) => one.kind === 'addVoter' && one.id === id);
     const holders = this.#wanted.filter((member) => this.#roleOf(member) === 'voter');
     if (holders.length === 0 || !holders.every(({ node }) => votes(node))) return [];
-    // The change needs a majority of them from the moment it is in the log: with those that go, the group still has one.
+    // The change needs a majority of the new voters as soon as it is appended. Until they are reachable, keep the old
+    // voters and their quorum.
     const { raft, turn } = this.#partition;
     const heard = raft.status().peers.flatMap((one) => (one.recentActive && one.state === 'replicate' ? [one.id] : []));
     const there = holders.filter(({ node }) => node === turn.options.node || heard.includes(node));

@@ -8,7 +8,10 @@ import { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
 import type { Turn } from '../turn/turn.ts';
 
-/** The log of a new cluster starts behind this position, so that a node that joins always gets the first members by snapshot. */
+/**
+ * The log of a new cluster starts after this position, so that a joining node always receives the initial members in a
+ * snapshot.
+ */
 export const logStart = { index: 1, term: 1 };
 
 const applyBytesMax = 4 * 1_024 * 1_024;
@@ -20,11 +23,11 @@ interface OpenGroup {
   readonly raft: Raft;
 }
 
-/** State, log and raft of a partition as they are stored, or as they are in the beginning. */
+/** Opens a partition's state, log and Raft instance from storage, or initializes them. */
 export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => SnapshotMeta | null): OpenGroup {
   const { options, store, slices } = turn;
   const generation = store.get(raftKeys(id).generation)?.[0] ?? 0;
-  // Whoever left the group once founds it no more, and nobody founds one that comes of a split.
+  // A node never bootstraps a group that it has left, or a group that a split creates.
   const founders = id >= slices.roots || isForgotten(store, id) ? null : options.bootstrap;
   const config = founders === null ? joiningConfig : simpleConfig(founders);
   const initial = founders === null ? { index: 0, term: 0 } : logStart;
@@ -38,7 +41,7 @@ export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => Sna
   const isMissing = id >= slices.roots && state.applied === 0;
   if (options.isSoleVoter === true && !isMissing && !isPlacedElsewhere(store, id, options.node))
     standAlone(turn, id, { state, log });
-  // After a crash between the two: what the log has not, the feed has not either.
+  // A crash may have come between compacting the log and trimming the feed, so trim the feed to match.
   state.trimFeed(log.firstIndex() - 1);
   const hardState = log.hardState() ?? { term: term(initial.term), vote: null, commit: logIndex(initial.index) };
   const stored = { hardState, config: state.header.config, applied: logIndex(state.applied) };
@@ -56,7 +59,8 @@ function raftOptions({ node, random, timing, limits }: Turn['options']): Constru
     inflightAppendsMax: 256,
     inflightBytesMax: 16 * limits.batchBytesMax,
     uncommittedBytesMax: limits.uncommittedBytesMax,
-    // What stays longer outlives two young collections, and waits for a full one with the frame that it came in.
+    // With a larger cache, entries survive two minor garbage collections, and retain their network frame until a full
+    // one.
     entriesCachedBytesMax: limits.batchBytesMax,
     applyBytesMax,
   };

@@ -1,9 +1,9 @@
 import { Fifo } from '@skerry/base';
 import type { LogIndex, Raft } from '@skerry/raft';
 
-/** A read that waits until this node has applied what was committed when it was asked. */
+/** A read that waits until this node has applied everything that was committed when the read arrived. */
 export interface WaitingRead {
-  /** Answers from the applied state. */
+  /** Responds from the applied state. */
   readonly serve: () => void;
   readonly isOpen: () => boolean;
 }
@@ -13,22 +13,25 @@ interface Round {
   reads: WaitingRead[];
 }
 
-/** Between two looks at the clock: the largest values take a millisecond or two each. */
+/** The number of reads served between two checks of the time. The largest values take a millisecond or two each. */
 const readsAtOnce = 8;
 /** Raft keeps a round until it has a response. Beyond this many, reads wait and share the next one. */
 const roundsMax = 1_024;
 
-/** ReadIndex (thesis 6.4) of one partition: all reads of a turn share one round. */
+/**
+ * Serves a partition's linearizable reads through ReadIndex (Raft thesis, section 6.4). All reads of a turn share one
+ * round.
+ */
 export class Reads {
   readonly #raft: Raft;
   #queue: WaitingRead[] = [];
-  /** In order of context; usually a few. Not a Map, for the reason that NumberTable gives. */
+  /** The open rounds, usually few, ordered by context. `NumberTable` explains why this is not a Map. */
   #rounds: Round[] = [];
   /** Reads whose index is known and not yet applied, in order of index. */
   #ready: { readonly index: LogIndex; readonly reads: Fifo<WaitingRead> }[] = [];
   #isBehind = false;
   #nextContext = 1;
-  /** A round failed; ask again in the next tick, not at once. */
+  /** True after a round has failed. The retry waits for the next tick. */
   #resting = false;
 
   constructor(raft: Raft) {
@@ -46,7 +49,7 @@ export class Reads {
     return count;
   }
 
-  /** Forgets those that nobody wants any more: without a leader nothing else would. */
+  /** Drops cancelled reads, which would otherwise accumulate while there is no leader. */
   prune(): void {
     this.#queue = this.#queue.filter((read) => read.isOpen());
     for (const round of this.#rounds) round.reads = round.reads.filter((read) => read.isOpen());
@@ -56,14 +59,14 @@ export class Reads {
     this.#resting = false;
   }
 
-  /** Leadership changed: what was asked before may never be answered. */
+  /** Requeues the open rounds, which may never complete after a leader change. */
   restart(): void {
     for (const { reads } of this.#rounds) this.#queue.push(...reads);
     this.#rounds = [];
     this.#resting = false;
   }
 
-  /** Asks for a read index if reads wait and a leader is known. */
+  /** Requests a read index if reads are waiting and a leader is known. */
   ask(hasLeader: boolean): void {
     if (!hasLeader || this.#resting || this.#queue.length === 0 || this.#rounds.length >= roundsMax) return;
     const reads = this.#queue.filter((read) => read.isOpen());
@@ -90,12 +93,12 @@ export class Reads {
     this.#ready.splice(at, 0, { index, reads });
   }
 
-  /** Some could have been served, if there had been time. */
+  /** True if reads were ready but the turn ran out of time. */
   get isBehind(): boolean {
     return this.#isBehind;
   }
 
-  /** Answers those that need no more than what is applied up to `index`: a few, and as many more as there is time for. */
+  /** Serves the reads whose read index is at most `index`: at least `readsAtOnce`, and more while there is time. */
   serve(index: number, hasTime: () => boolean): void {
     let served = 0;
     for (let next = this.#ready[0]; next !== undefined && next.index <= index; next = this.#ready[0]) {

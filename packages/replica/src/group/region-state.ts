@@ -55,13 +55,13 @@ export class RegionState {
     return this.header.history;
   }
 
-  /** History is on, or the leaders of this new region are about to switch it on. */
+  /** True if history is enabled, or the leaders of this new region are about to enable it. */
   get wantsHistory(): boolean {
     const { generation, isEnabled } = this.history;
     return generation > 0 ? isEnabled : this.#turn.historyDefault.isWanted;
   }
 
-  /** The furthest of the partitions' cluster times. */
+  /** The highest cluster time among the partitions. */
   clusterMs(): number {
     const { monoMs } = this.#turn.now;
     return Math.max(0, ...this.#partitions.map(({ clusterTime }) => clusterTime.at(monoMs)));

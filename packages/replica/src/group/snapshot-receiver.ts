@@ -12,19 +12,19 @@ interface Transfer {
   next: number;
 }
 
-/** The records of a chunk are written. */
+/** The records of a snapshot chunk are durable. */
 export interface ChunkStaged {
   readonly kind: 'chunkStaged';
   readonly of: Transfer;
   readonly chunk: Chunk;
 }
 
-/** Records deleted in one turn while an old generation is cleared away. */
+/** The maximum number of records deleted per tick while an old generation is cleared. */
 const clearCountMax = 2_000;
 
 /**
- * Stages a snapshot in the generation that is not in use. Nothing of it is visible before raft accepts the snapshot
- * and the generation is switched; a restart in between clears it away.
+ * Stages an incoming snapshot in the inactive storage generation. It becomes visible only when Raft accepts it and the
+ * generations are switched. A restart before then discards it.
  */
 export class SnapshotReceiver {
   readonly #turn: Turn;
@@ -34,10 +34,13 @@ export class SnapshotReceiver {
   #current: Transfer | null = null;
   /** A generation whose records are to be deleted. */
   #clearing: number | null;
-  /** What comes before this key is deleted: to step over all that again each time would take longer and longer. */
+  /**
+   * All records before this key have been deleted. Clearing resumes here, because skipping deleted records again would
+   * get slower each time.
+   */
   #cleared = '';
   #activeGeneration: number;
-  /** Some of a snapshot may be in the generation that is not in use. */
+  /** True if the inactive generation may contain snapshot records. */
   #isStaged = true;
 
   constructor(options: {
@@ -45,7 +48,7 @@ export class SnapshotReceiver {
     partition: PartitionId;
     activeGeneration: number;
     afterDisk: (effect: ChunkStaged) => void;
-    /** True if raft took the snapshot and {@link switched} was called. */
+    /** Returns true if Raft accepted the snapshot and {@link switched} was called. */
     onComplete: (message: SnapshotMessage) => boolean;
   }) {
     this.#turn = options.turn;
@@ -62,7 +65,7 @@ export class SnapshotReceiver {
 
   receive(from: NodeId, chunk: Chunk): void {
     if (chunk.number === 0) {
-      // What a transfer that broke off has left may be gone from the state that comes now.
+      // An interrupted transfer may have left records that the new snapshot does not contain.
       if (this.#current !== null) this.#clearing = this.stagedGeneration;
       this.#current = null;
       if (this.#clearing !== null) {
@@ -97,22 +100,22 @@ export class SnapshotReceiver {
     this.#current = null;
     const { node } = this.#turn.options;
     const message: SnapshotMessage = { kind: 'snapshot', from, to: node, term: term(chunk.term), meta: chunk.meta };
-    // If raft has no use for it, the staged records must go before another snapshot can come.
+    // If Raft ignores the snapshot, its records must be deleted before another one can be staged.
     if (!this.#onComplete(message)) this.#clearing = this.stagedGeneration;
   }
 
-  /** Raft took the snapshot: the staged generation is the state from now on, the old one goes. */
+  /** Called when Raft has accepted the snapshot. The staged generation becomes active, and the old one is deleted. */
   switched(): void {
     this.#clearing = this.#activeGeneration;
     this.#activeGeneration = 1 - this.#activeGeneration;
   }
 
-  /** What another snapshot left is being deleted, some in each tick. */
+  /** True while the inactive generation is being deleted, one step per tick. */
   get isClearing(): boolean {
     return this.#clearing !== null;
   }
 
-  /** True if nothing is in the generation that is not in use; else that is seen to. */
+  /** Returns true if the inactive generation is empty. Otherwise starts clearing it. */
   tidy(): boolean {
     if (this.#isStaged && this.#clearing === null) {
       this.#current = null;

@@ -27,7 +27,10 @@ export interface TransferEvents {
 const chunksInFlightMax = 4;
 const stalledMs = 10_000;
 
-/** Streams the applied state of a partition, as of one moment, to nodes that lag behind the log (section 7). */
+/**
+ * Streams a point-in-time snapshot of a partition's state to followers that need compacted entries (Raft paper, section
+ * 7).
+ */
 export class SnapshotSender {
   readonly #turn: Turn;
   readonly #partition: PartitionId;
@@ -42,7 +45,7 @@ export class SnapshotSender {
     this.#events = events;
   }
 
-  /** Durable state, as it would be sent now. */
+  /** The metadata of the durable state that a new transfer would send. */
   newest(): SnapshotMeta | null {
     return readMeta(this.#turn.store.durableSource, this.#partition)?.meta ?? null;
   }
@@ -100,12 +103,15 @@ export class SnapshotSender {
     return this.#transfers.size;
   }
 
-  /** More could be sent than the last turn had time for. */
+  /** True if more chunks could be sent than the last turn had time for. */
   get isBehind(): boolean {
     return this.#transfers.size > 0 && [...this.#transfers.values()].some(hasRoom);
   }
 
-  /** A node that joins wants all partitions at once: the first piece of a turn goes in any case, the others while there is time. */
+  /**
+   * Sends chunks. A joining node needs all partitions concurrently, so only the turn's first chunk is sent
+   * unconditionally, and the others while there is time.
+   */
   flush(): void {
     for (const [to, transfer] of this.#transfers) this.#pump(to, transfer);
   }
@@ -122,7 +128,7 @@ export class SnapshotSender {
           break;
         }
         const key = record.key.slice(this.#prefix.length);
-        // The feed is this node's own past: a node that starts from a snapshot has no older changes to tell.
+        // The feed is local to this node. A node that starts from a snapshot has no older changes to report.
         if (key.startsWith('f/')) continue;
         records.push({ key, value: record.value.slice() });
         bytes += key.length + record.value.length;

@@ -6,7 +6,10 @@ import { raftKeys } from '../store/keys.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { StoredLog } from './stored-log.ts';
 
-/** The end of a leadership. The node has acknowledged no entry of that term after `commit`. */
+/**
+ * Records that this node stepped down as leader of `term`, without having acknowledged any entry of that term after
+ * `commit`.
+ */
 interface Resignation {
   readonly term: number;
   readonly commit: number;

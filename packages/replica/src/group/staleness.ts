@@ -3,8 +3,9 @@ import type { Message } from '@skerry/raft';
 import type { PartitionCore } from './core.ts';
 
 /**
- * How long ago this replica last heard from the partition's leader. A leader counts from when it last heard from a majority, because
- * another node may have been elected since. The monotonic clock measures it, so it includes pauses of this process.
+ * Tracks the time since this replica's last contact with the partition's leader. A leader counts from its last contact
+ * with a majority, because another node may have been elected since. The monotonic clock measures the time, so it
+ * includes pauses of this process.
  */
 export class Staleness {
   readonly #partition: PartitionCore;
@@ -16,7 +17,7 @@ export class Staleness {
     this.#partition = partition;
   }
 
-  /** Undefined if it has not heard from a leader since it started. */
+  /** The staleness in milliseconds, or undefined if there has been no contact with a leader since the start. */
   get ms(): number | undefined {
     const { isLeader, config, turn } = this.#partition;
     if (isLeader && config.voters.length === 1 && config.votersOutgoing.length === 0) return 0;

@@ -17,22 +17,22 @@ import { raftKeys, type RaftKeys } from '../store/keys.ts';
 import { StorageCorruptError } from '../ports/storage.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
-/** A record begins with its link of the hash chain, big-endian. */
+/** Each record begins with its hash-chain value, big-endian. */
 const chainBytes = 4;
 const slab = new Slab();
 
-/** Where the log starts: the last entry that is not in it any more. */
+/** The start of the log: the last compacted entry. */
 interface Base {
   readonly index: number;
   readonly term: number;
-  /** Hash chain up to that entry. */
+  /** The hash-chain value of that entry. */
   readonly chain: number;
 }
 
 /**
- * Raft's log in storage. Each record carries a CRC-32 that continues that of the record before it, so that a record
- * which is rotten, missing or of an older life of its index breaks the chain. A broken chain is never cut off here: the
- * entries behind it may be committed, and only the node's peers still know them.
+ * The Raft log in storage. Each record has a CRC-32 that continues the previous record's, so a record that is corrupt,
+ * missing or left over from an overwritten entry breaks the chain. The log is never truncated at a break, because the
+ * later entries may be committed, and only the node's peers still have them.
  */
 export class StoredLog implements LogReader {
   readonly #store: StagedStore;
@@ -40,11 +40,11 @@ export class StoredLog implements LogReader {
   readonly #newestSnapshot: () => SnapshotMeta | null;
   readonly #crc32: typeof crc32;
   #base: Base;
-  /** Chain and length in bytes of each entry from `base.index + 1` on. */
+  /** The hash-chain value, size in bytes and term of each entry from `base.index + 1` on. */
   #chains: number[] = [];
   #sizes: number[] = [];
   #terms: number[] = [];
-  /** Entries before this offset of the arrays were compacted; they are cut off now and then. */
+  /** The array elements before this offset belong to compacted entries, and are removed periodically. */
   #head = 0;
   #bytes = 0;
   /** The commit index of the stored hard state. */
@@ -112,7 +112,7 @@ export class StoredLog implements LogReader {
     return found;
   }
 
-  /** The entry, which must be there. */
+  /** Returns the entry, which must exist. */
   entry(index: LogIndex): Entry {
     assert(index >= this.firstIndex() && index <= this.lastIndex(), 'requested an entry that is not in the log', {
       index,
@@ -124,7 +124,7 @@ export class StoredLog implements LogReader {
     return this.#newestSnapshot();
   }
 
-  /** Writes entries; whatever stood from the first of them on is replaced. */
+  /** Appends entries, replacing any existing entries from the first one's index on. */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -156,7 +156,10 @@ export class StoredLog implements LogReader {
     for (let index = this.lastIndex() + 1; index <= last; index++) this.#store.delete(this.#keys.entry(index));
   }
 
-  /** The last entry of those beyond what is to be kept; 0 while they are too few to be worth it. */
+  /**
+   * The index of the last entry that exceeds the retention limits, or 0 while the excess is too small to be worth
+   * compacting.
+   */
   surplusEnd({
     logKeepEntries,
     logKeepBytes,
@@ -185,7 +188,7 @@ export class StoredLog implements LogReader {
     this.#head = 0;
   }
 
-  /** The log starts anew behind an installed snapshot. */
+  /** Empties the log, which then starts after an installed snapshot. */
   reset(meta: SnapshotMeta): void {
     this.#startAt(meta);
   }
@@ -200,7 +203,7 @@ export class StoredLog implements LogReader {
     this.#setBase({ index, term: startTerm, chain: 0 });
   }
 
-  /** The node has nothing any more, and still votes once in a term. */
+  /** Deletes the log but keeps the term and vote, so that the node still votes only once per term. */
   forget(state: Pick<HardState, 'term' | 'vote'>): void {
     this.#startAt({ index: 0, term: 0 });
     this.putHardState({ term: state.term, vote: state.vote, commit: logIndex(0) });
@@ -248,7 +251,7 @@ export class StoredLog implements LogReader {
   }
 }
 
-/** True if this node had the group's log and forgot it. The log of a founder never starts at 0. */
+/** True if this node once had the group's log and deleted it. The log of a bootstrap member never starts at 0. */
 export function isForgotten(store: Pick<StagedStore, 'get'>, partition: PartitionId): boolean {
   const record = store.get(raftKeys(partition).log);
   return record !== undefined && decodeBase(record).index === 0;

@@ -13,10 +13,13 @@ interface Wanted {
   readonly run: () => void;
 }
 
-/** Beyond this many, the misses are forgotten, which only costs one more wait each. */
+/** Beyond this many, the recorded misses are cleared, which only costs one more wait each. */
 const missesMax = 1_024;
 
-/** Decides whether one replica has what a session has seen (I13), and holds the waits of the wait stage until it does. */
+/**
+ * Decides whether a replica has the writes that a session has seen (I13), and queues the session's requests until it
+ * does.
+ */
 export class CausalityWaits {
   readonly #partition: OfflineCore & { readonly gates: Gates };
   #waiting: Wanted[] = [];
@@ -73,7 +76,7 @@ export class CausalityWaits {
     for (const dot of dots) this.#missedDots.add(dotToText(dot));
   }
 
-  /** True if `after` includes something that an earlier wait has missed and that is still missing. */
+  /** True if `after` includes a write that an earlier wait timed out on, and that is still missing. */
   wasMissed(after: Causality): boolean {
     const { positions, dots } = this.#lacking(this.#own(after) ?? after, true);
     return positions.some((one) => this.#isMissed(one)) || dots.some((dot) => this.#missedDots.has(dotToText(dot)));
@@ -100,7 +103,10 @@ export class CausalityWaits {
   }
 }
 
-/** Other operations either show pending writes or promote them first. These need them committed. */
+/**
+ * False for operations that need the session's writes to be committed. All others either show pending writes or promote
+ * them first.
+ */
 function showsPending({ kind }: ClientRequest['operation']): boolean {
   return !['watch', 'changes', 'conflicts', 'txn', 'program', 'history', 'range'].includes(kind);
 }

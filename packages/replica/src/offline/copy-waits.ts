@@ -12,7 +12,7 @@ export interface CopyWait {
 
 interface AwaitedWrite {
   readonly dot: Dot;
-  /** null: the write was already committed when its retry arrived. */
+  /** The pending write, or null if it was already committed when its retry arrived. */
   readonly held: Held | null;
   /** The nodes that have confirmed it since the wait began, and this node. */
   readonly confirmed: Set<NodeId>;

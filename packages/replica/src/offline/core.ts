@@ -4,7 +4,7 @@ import type { Gates } from './gates.ts';
 import type { PendingWrites } from './pending.ts';
 import type { ReadAhead } from './read-ahead.ts';
 
-/** What the parts for writes without quorum share beyond that. */
+/** Extends `PartitionCore` with the members that the components for quorum-less writes share. */
 export interface OfflineCore extends PartitionCore {
   readonly pending: PendingWrites;
   readonly gates: Gates;
@@ -13,6 +13,9 @@ export interface OfflineCore extends PartitionCore {
   replicas(): readonly NodeId[];
   /** Makes the next batch record that a restart must apply the log as far as it is applied now. */
   persistCommit(): void;
-  /** The peers that keep copies of quorum-less writes. With this node there are at least `least`, if the region has that many. */
+  /**
+   * The peers that store this node's pending writes. Together with this node they number at least `least`, if the
+   * region is large enough.
+   */
   keepers(least: number): Iterable<NodeId>;
 }

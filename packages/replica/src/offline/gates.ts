@@ -1,6 +1,9 @@
 import type { Held } from './pending.ts';
 
-/** Runs something once given pending writes are settled: a consistent call waits for those that its node held before it. */
+/**
+ * Runs callbacks once given pending writes are settled. A consistent call uses this to wait for the pending writes that
+ * its node already had.
+ */
 export class Gates {
   readonly #byWrite: Map<Held, Set<Gate>> = new Map();
 
@@ -8,7 +11,10 @@ export class Gates {
     return this.#byWrite.size === 0;
   }
 
-  /** At once when `held` is empty. `isOpen` tells whether anybody still wants it. */
+  /**
+   * Runs `run` once all of `held` are settled, or immediately if it is empty. `isOpen` returns false once the caller
+   * has cancelled.
+   */
   wait(held: readonly Held[], run: () => void, isOpen: () => boolean): void {
     if (held.length === 0) {
       run();
@@ -22,7 +28,7 @@ export class Gates {
     }
   }
 
-  /** Forgets those that nobody wants any more: without a quorum nothing else would. */
+  /** Drops cancelled gates, which would otherwise accumulate while there is no quorum. */
   prune(): void {
     for (const [held, gates] of this.#byWrite) {
       for (const gate of gates) if (!gate.isOpen()) gates.delete(gate);
@@ -30,7 +36,7 @@ export class Gates {
     }
   }
 
-  /** What something waits for: it should be promoted whoever accepted it. */
+  /** The writes that a gate waits for. This node promotes them even if another node accepted them. */
   wanted(): Iterable<Held> {
     return this.#byWrite.keys();
   }

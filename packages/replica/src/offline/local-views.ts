@@ -7,39 +7,39 @@ import type { StateMachine } from '../state/state-machine.ts';
 interface Parts {
   readonly pending: PendingWrites;
   readonly readAhead: ReadAhead;
-  /** Another one after a snapshot. */
+  /** Replaced when a snapshot is installed. */
   readonly state: StateMachine;
 }
 
-/** A view that was made, and of what. */
+/** A cached view, with the inputs from which it was computed. */
 interface Made {
-  /** What was read ahead; undefined: nothing. */
+  /** The value from `ReadAhead`, or undefined if it had none. */
   readonly ahead: Value | null | undefined;
   readonly held: Held[];
   view: Value | null;
-  /** Of the writes in `held`. */
+  /** The deduplication keys of `held`. */
   readonly names: Set<string>;
 }
 
-/** Views that are kept at once. */
+/** The maximum number of cached views. */
 const keptMax = 64;
 
 /**
- * The committed value merged with the pending writes held here; null: nothing is known. Who writes a key
- * without a quorum over and over asks each time: so views are kept until something is applied, and what was written since is
- * added to them.
+ * Computes a key's local view: the committed value merged with this node's pending writes, or null if there is neither.
+ * Every quorum-less write needs the view, so views are cached until an entry is applied, and later writes are merged
+ * into them incrementally.
  */
 export class LocalViews {
   readonly #parts: Parts;
   readonly #kept: Map<string, Made> = new Map();
-  /** The state that they are of, and how far it had applied. */
+  /** The state and applied index for which the cache is valid. */
   #keptOf: { readonly state: StateMachine; readonly applied: number } | null = null;
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
-  /** Of everything. */
+  /** The view with all pending writes, including those that are not durable yet. */
   local(key: string): Value | null {
     const { pending, readAhead, state } = this.#parts;
     if (this.#keptOf?.state !== state || this.#keptOf.applied !== state.applied) {
@@ -52,7 +52,10 @@ export class LocalViews {
     return isOfSame && this.#extend(made, held) ? made.view : this.#made(key, held, true);
   }
 
-  /** Of what a crash would not undo: a context that named the dot of such a write would name another one after the restart. */
+  /**
+   * The view for clients, with durable writes only. After a crash, the dot of a lost write is reused, so a causal
+   * context that contained it would refer to a different write.
+   */
   shown(key: string): Value | null {
     const held = this.#parts.pending.ofKey(key);
     return this.#made(key, held.length === 0 ? held : held.filter(({ durable }) => durable), false);
@@ -76,14 +79,14 @@ export class LocalViews {
     return view;
   }
 
-  /** Adds what is held since; false: something else has changed. */
+  /** Merges newly added pending writes into a cached view. Returns false if the view must be recomputed. */
   #extend(made: Made, held: readonly Held[]): boolean {
     const { copies, header } = this.#parts.state;
     const known = made.held.length;
     if (held.length < known || held[0] !== made.held[0] || held[known - 1] !== made.held.at(-1)) return false;
     for (let at = known; at < held.length; at++) {
       const one = held[at] as Held;
-      // A copy of another one counts as that.
+      // A duplicate must count as the original write, which needs a full recomputation.
       if (made.names.has(nameOf(one)) || !copies.isAsWritten(one)) return false;
       made.view = applyOperation(made.view, one.write.op, header.context).state;
       made.names.add(nameOf(one));

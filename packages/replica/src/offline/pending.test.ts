@@ -10,7 +10,7 @@ import { Turn } from '../turn/turn.ts';
 const replica = replicaId(7);
 const options = { node: nodeId('n1'), timing: defaultTiming, limits: defaultLimits } as ReplicaOptions;
 
-/** One node's disk over several lives of its process. */
+/** One node whose storage survives restarts. */
 class Node {
   readonly storage: MemoryStorage = new MemoryStorage();
   turn: Turn = this.#newTurn();
@@ -46,7 +46,7 @@ class Node {
     return { replica, sequence };
   }
 
-  /** The end of a turn, with the applied state if `saves`, and the sync. */
+  /** Ends a turn and syncs its batch, which includes the applied state if `saves` is set. */
   sync({ saves = false } = {}): void {
     this.pending.flush();
     if (saves) this.turn.store.promoteDeferred();
@@ -91,7 +91,7 @@ it('tells that a write is held when it is durable, and not before', () => {
   node.pending.acknowledge(push);
   node.pending.flush();
   const batch = node.turn.store.takeBatch();
-  // It comes once more while the batch is on its way.
+  // The write arrives again while its batch is in flight.
   node.pending.acknowledge(push);
   expect(node.durable).toEqual([]);
   node.turn.durable(batch?.id ?? 0);
@@ -105,7 +105,7 @@ it('I5, I7: a record goes with the state that settled the last of its writes, no
   node.pending.release(node.dot(1));
   node.sync({ saves: true });
   expect(node.records()).toHaveLength(1);
-  // The settled one comes back with its record; whoever knows that it is settled lets go of it again.
+  // The restart reloads the settled write from its record, so the partition must release it again.
   node.restart();
   expect(node.pending.count).toBe(2);
   node.pending.release(node.dot(1));

@@ -10,16 +10,16 @@ import type { Turn } from '../turn/turn.ts';
 import type { Asking } from '../turn/asking.ts';
 import type { Answer, Idempotency } from '@skerry/api';
 
-/** What one turn brought: one record, which goes with the last of its writes. */
+/** One storage record with the pending writes of one turn. It is deleted when the last of them is settled. */
 interface Pack {
   readonly key: string;
-  /** The record; empty until the turn is over. */
+  /** The encoded record, which is empty until the turn ends. */
   bytes: Uint8Array;
-  /** Writes of it that are not settled. */
+  /** The number of its writes that are not settled. */
   left: number;
 }
 
-/** The pack of the turn at hand. */
+/** The pack that the current turn is filling. */
 interface OpenPack {
   readonly pack: Pack;
   readonly writer: ByteWriter;
@@ -27,14 +27,14 @@ interface OpenPack {
   readonly acknowledgements: Acknowledgement[];
 }
 
-/** A client waits for its write to be durable here, and at `copies` nodes in all. */
+/** A client waits for its write to be durable on this node, and on `copies` replicas in total. */
 export interface WriteHeld {
   readonly kind: 'writeHeld';
   readonly held: Held;
   readonly copies: number;
   readonly timeoutMs: number | null;
   readonly asking: Asking;
-  /** The answer, if it had to be made when the write was accepted. */
+  /** The response, if it had to be computed when the write was accepted. */
   readonly early: Extract<Answer, { kind: 'key' }> | null;
 }
 
@@ -42,18 +42,18 @@ export interface WriteHeld {
 export interface WriteSettled extends Pick<WriteHeld, 'copies' | 'timeoutMs' | 'asking'> {
   readonly kind: 'writeSettled';
   readonly answer: Answer;
-  /** null: the first attempt was not a quorum-less write, or was rejected. */
+  /** The write's dot, or null if the first attempt was rejected or was not a quorum-less write. */
   readonly dot: Dot | null;
 }
 
-/** What tells somebody that a write without a quorum is safe here. */
+/** A confirmation to a client or peer that a quorum-less write is durable on this node. */
 export type Acknowledgement =
   | WriteHeld
   | WriteSettled
   | { readonly kind: 'pushHeld' | 'commitHeld'; readonly from: NodeId; readonly dots: readonly Dot[] }
   | { readonly kind: 'repairHeld'; readonly done: () => void };
 
-/** A pack is in the batch, with who waits for it. */
+/** A pack is durable, so the acknowledgements that waited for it can be sent. */
 export interface PackWritten {
   readonly kind: 'packWritten';
   readonly writes: readonly Held[];
@@ -62,28 +62,29 @@ export interface PackWritten {
 
 type AfterDisk = (effect: PackWritten | Acknowledgement) => void;
 
+/** A pending write that this node stores, with its progress toward replication and promotion. */
 export class Held implements PendingWrite {
   readonly write: Promotion;
   readonly client: ClientId;
   readonly sequence: number;
   readonly idempotency: Idempotency | undefined;
   readonly origin: NodeId;
-  /** When this node got it; monotonic clock, 0 after a restart. */
+  /** The monotonic time at which this node received the write, or 0 after a restart. */
   readonly heldSinceMs: number;
   readonly pack: Pack;
-  /** Where in the pack the command stands. */
+  /** The byte range of the command within the pack. */
   readonly start: number;
   readonly end: number;
   /**
-   * False while the write is not on this node's disk: nobody may learn of it here yet. After a crash the dot of one that this
-   * node accepted would name another write.
+   * False until the write is on this node's disk. It must stay invisible until then, because after a crash this node
+   * could reuse its dot for a different write.
    */
   durable: boolean;
-  /** It is settled; this node holds it no more. */
+  /** True once the write is settled and no longer stored here. */
   released = false;
-  /** When it was last handed to a leader; null: not since the leader changed. */
+  /** When the write was last sent to a leader, or null if it has not been sent to the current leader. */
   promotionSentMs: number | null = null;
-  /** Nodes that said they hold it durably; null: none. */
+  /** The nodes that have confirmed storing the write durably, or null if there are none. */
   #holders: Set<NodeId> | null = null;
 
   constructor(
@@ -102,17 +103,17 @@ export class Held implements PendingWrite {
     this.durable = place.durable;
   }
 
-  /** Once the turn that brought it is over. */
+  /** The encoded command. It is available once the pack has been flushed. */
   get command(): Uint8Array {
     return this.pack.bytes.subarray(this.start, this.end);
   }
 
-  /** Of the write in memory and in a message, about. */
+  /** The approximate size of the write in memory and in a message. */
   get bytes(): number {
     return 192 + this.write.key.length + this.end - this.start;
   }
 
-  /** How many other nodes hold it, as far as is known. */
+  /** The number of other nodes that are known to store the write. */
   get holderCount(): number {
     return this.#holders?.size ?? 0;
   }
@@ -128,33 +129,36 @@ export class Held implements PendingWrite {
 }
 
 interface OfKey {
-  /** In order of stamp. */
+  /** Ordered by timestamp. */
   readonly held: Held[];
-  /** How many of them write something else than a register. */
+  /** The number of these writes that are not register writes. */
   typed: number;
-  /** How many were accepted by other nodes. */
+  /** The number of these writes that other nodes accepted. */
   foreign: number;
 }
 
-/** A pack is cut here: what is settled of it stays on the disk until all of it is. */
+/** A new pack starts at this size, because settled writes stay on disk until their whole pack is settled. */
 const packBytesMax = 256 * 1_024;
 const noneHeld: readonly Held[] = [];
 
-/** The pending writes of one partition: durable records, all of them indexed in memory (their number is limited). */
+/**
+ * The pending writes of one partition. They are stored durably, and are all indexed in memory, because their number is
+ * limited.
+ */
 export class PendingWrites {
   readonly #keys: PendingKeys;
   readonly #partition: PartitionId;
   readonly #turn: Turn;
   readonly #afterDisk: AfterDisk;
-  /** By replica and sequence; of each replica in the order in which they came. */
+  /** By writer ID and sequence number. Each writer's writes are in arrival order. */
   readonly #byDot: Map<ReplicaId, Map<number, Held>> = new Map();
   readonly #byKey: Map<string, OfKey> = new Map();
   readonly #byWrite: BySequence<Held> = new BySequence();
-  /** By the name of the idempotency key. Of several attempts, the first that arrived. */
+  /** The first attempt that arrived for each idempotency key. */
   readonly #byIdempotency: Map<string, Held> = new Map();
-  /** Accepted by other nodes. */
+  /** The writes that other nodes accepted. */
   readonly #foreign: Set<Held> = new Set();
-  /** Two copies of one write were held at once, since there was last nothing. */
+  /** True if duplicates of one write have been stored together since the set was last empty. */
   #hasCopies = false;
   #count = 0;
   #bytes = 0;
@@ -185,22 +189,22 @@ export class PendingWrites {
     return this.#bytes;
   }
 
-  /** No more can be held. */
+  /** True if no more pending writes can be accepted. */
   isFull(limits: { readonly pendingCountMax: number; readonly pendingBytesMax: number }): boolean {
     return this.#count >= limits.pendingCountMax || this.#bytes >= limits.pendingBytesMax;
   }
 
-  /** In no particular order across origins; in dot order for each. */
+  /** Yields each writer's writes in dot order. The order across writers is unspecified. */
   *all(): Generator<Held, void, undefined> {
     for (const ofReplica of this.#byDot.values()) yield* ofReplica.values();
   }
 
-  /** Those that other nodes accepted. */
+  /** The writes that other nodes accepted. */
   foreign(): ReadonlySet<Held> {
     return this.#foreign;
   }
 
-  /** In order of stamp. */
+  /** The key's pending writes, ordered by timestamp. */
   ofKey(key: string): readonly Held[] {
     return this.#byKey.get(key)?.held ?? noneHeld;
   }
@@ -209,12 +213,12 @@ export class PendingWrites {
     return keys.flatMap((key) => this.ofKey(key));
   }
 
-  /** True if one of the key was accepted by another node. */
+  /** True if another node accepted one of the key's pending writes. */
   isForeign(key: string): boolean {
     return (this.#byKey.get(key)?.foreign ?? 0) > 0;
   }
 
-  /** True if the last of the key is all that counts of them: they write registers, each another one. */
+  /** True if only the key's last pending write matters, because all are register writes and none is a duplicate. */
   isLastOnly(key: string): boolean {
     return !this.#hasCopies && this.#byKey.get(key)?.typed === 0;
   }
@@ -227,7 +231,7 @@ export class PendingWrites {
     return this.#byDot.get(replica)?.get(sequence) ?? null;
   }
 
-  /** The copy of a retried write, if this node accepted it before. */
+  /** The earlier attempt of a retried write, if this node has it. */
   findWrite(client: ClientId, sequence: number): Held | null {
     return this.#byWrite.get({ client, sequence }) ?? null;
   }
@@ -237,12 +241,12 @@ export class PendingWrites {
     return this.#byIdempotency.get(name) ?? null;
   }
 
-  /** Holds a write of this node, whose dot is new, from now on; its record enters the next batch. */
+  /** Adds a write that this node accepted, which must have a new dot. Its record joins the next storage batch. */
   hold(pending: Omit<PendingWrite, 'command'> & CommandId): Held {
     return this.#hold(pending, { kind: 'promote', id: commandIdOf(pending), write: pending.write });
   }
 
-  /** The same for one that another node sent; the message it came in is not kept. */
+  /** Adds a write that another node sent. The write is copied, so that its message can be freed. */
   holdReceived(received: PendingWrite): Held {
     const known = this.find(received.write.op.dot);
     if (known !== null) return known;
@@ -250,20 +254,23 @@ export class PendingWrites {
     return this.#hold(pending, pending.command);
   }
 
-  /** Both halves of a split hold all that the whole held. What is on the disk there counts as being so here: a crash undoes the split, too. */
+  /**
+   * Copies the pending writes of the partition that split, so that both halves have them all. Durable writes stay
+   * durable, because a crash would undo the split too.
+   */
   inherit(whole: PendingWrites): void {
     whole.flush();
     for (const held of whole.all()) this.holdReceived(held).durable = held.durable;
     this.flush();
   }
 
-  /** It is given once all that is held is durable. */
+  /** Sends the acknowledgement once all current pending writes are durable. */
   acknowledge(acknowledgement: Acknowledgement): void {
     if (this.#open === null) this.#afterDisk(acknowledgement);
     else this.#open.acknowledgements.push(acknowledgement);
   }
 
-  /** Puts what the turn brought into its batch. */
+  /** Adds the open pack to the turn's storage batch. */
   flush(): void {
     const open = this.#open;
     if (open === null) return;
@@ -271,12 +278,15 @@ export class PendingWrites {
     const { pack, writes, acknowledgements } = open;
     pack.bytes = open.writer.finish();
     this.#packBytes = pack.bytes.length;
-    // What is settled by now need not be kept; those who wait for it wait for the rest of the batch.
+    // A pack that is already settled need not be stored. Its acknowledgements still wait for the rest of the batch.
     if (pack.left > 0) this.#turn.store.put(pack.key, pack.bytes);
     this.#afterDisk({ kind: 'packWritten', writes, acknowledgements });
   }
 
-  /** Lets go of a settled write. The record goes with the applied state that settled the last of its pack, not before. */
+  /**
+   * Removes a settled write. A pack's record is deleted only together with the applied state that settled its last
+   * write.
+   */
   release(dot: Dot): Held | null {
     const ofReplica = this.#byDot.get(dot.replica);
     const held = ofReplica?.get(dot.sequence);
@@ -359,7 +369,7 @@ export class PendingWrites {
   }
 }
 
-/** What stands in a record. */
+/** Decodes the writes of a stored pack. */
 function heldOf(pack: Pack): Held[] {
   const reader = new ByteReader(pack.bytes);
   const held: Held[] = [];

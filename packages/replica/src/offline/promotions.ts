@@ -10,16 +10,16 @@ import type { PeerMessage } from '../turn/peer-message.ts';
 import { RefusedPushes } from './refused-pushes.ts';
 import { Batcher, batchings } from '../turn/batcher.ts';
 
-/** Pending writes handed to the leader and not seen to commit: their number and bytes. */
+/** Limits on the number and size of pending writes that were sent to the leader and are not committed yet. */
 const inFlightMax = 4_096;
 const inFlightBytesMax = 4 * 1_024 * 1_024;
-/** Pending writes pushed to a peer without an answer: their number and bytes. */
+/** Limits on the number and size of pending writes that were pushed to one peer and are not confirmed yet. */
 const pushCountMax = 512;
 const pushBytesMax = 2 * 1_024 * 1_024;
 const pushAgainMs = 1_000;
-/** A write of which one copy is enough is pushed after this long, if it was not promoted by then. */
+/** A write with `w` = 1 is pushed to peers only if it has not been promoted within this time. */
 const pushAfterMs = 50;
-/** So many nodes keep a write that cannot be promoted, if there are so many. */
+/** The number of nodes that store a write while it cannot be promoted, if the region has that many. */
 const copiesUnpromoted = 3;
 const sweepEveryMs = 50;
 
@@ -28,7 +28,7 @@ interface SettleWait {
   readonly isOpen: () => boolean;
 }
 
-/** What a peer was sent and has not confirmed: when, by dot, and the bytes of all. */
+/** The unconfirmed pushes to one peer: when each write was sent, and their total size. */
 interface PushWindow {
   readonly sentMs: Map<Held, number>;
   bytes: number;
@@ -46,24 +46,24 @@ function confirm(window: PushWindow, held: Held): void {
   if (window.sentMs.size > 0 && window.sentMs.delete(held)) window.bytes -= held.bytes;
 }
 
-/** What happens to pending writes: pushed to the peers that can be reached, promoted when a leader can be. */
+/** Pushes pending writes to reachable peers, and sends them to the leader for promotion when one is reachable. */
 export class Promotions {
   readonly copyWaits: CopyWaits;
   readonly #partition: OfflineCore;
-  /** Accepted by this node and not handed over, in the order of their dots. */
+  /** Writes that this node accepted and has not sent to the leader, in dot order. */
   readonly #own: Fifo<Held> = new Fifo();
   #ownBytes = 0;
   readonly #batcher: Batcher = new Batcher(batchings.promotions);
-  /** Handed over, the oldest first. */
+  /** Writes that were sent to the leader, oldest first. */
   readonly #sent: Fifo<Held> = new Fifo();
-  /** Those of other nodes are to be looked at. */
+  /** True if the writes that other nodes accepted need to be checked for promotion. */
   #sweepDue = true;
   #inFlight = 0;
   #inFlightBytes = 0;
-  /** When promotion last came along: a leader was found, or a write was settled. */
+  /** When promotion last made progress: the leader changed, or a write was settled. */
   #progressMs = Number.NEGATIVE_INFINITY;
   #lastSweepMs = 0;
-  /** By peer: when it was last sent each write that it has not confirmed. */
+  /** The unconfirmed pushes to each peer. */
   readonly #pushed: Map<NodeId, PushWindow> = new Map();
   readonly #refused: RefusedPushes = new RefusedPushes();
   readonly #settleWaits: Map<string, SettleWait[]> = new Map();
@@ -73,7 +73,7 @@ export class Promotions {
     this.copyWaits = new CopyWaits(partition);
   }
 
-  /** This node has these on its disk now. */
+  /** Called when these writes have become durable on this node. */
   durable(writes: readonly Held[]): void {
     const { node } = this.#partition.turn.options;
     for (const held of writes) if (held.origin === node) this.#addOwn(held);
@@ -102,7 +102,7 @@ export class Promotions {
     this.#settleWaits.set(dotText, waits);
   }
 
-  /** Forgets waits that nobody wants any more. */
+  /** Drops cancelled waits. */
   prune(): void {
     pruneWaits(this.#settleWaits);
   }
@@ -120,7 +120,7 @@ export class Promotions {
     if (this.#settleWaits.size > 0) this.#runAll(this.#settleWaits, dotToText(dot), (wait) => wait.run());
   }
 
-  /** A snapshot replaced the state; dots that nobody here held may be settled in it. */
+  /** Called after a snapshot is installed. It may have settled awaited writes that this node never stored. */
   installed(): void {
     const { context } = this.#partition.state.header;
     for (const dotText of [...this.#settleWaits.keys()]) {
@@ -129,7 +129,7 @@ export class Promotions {
     }
   }
 
-  /** What was handed over may be lost: all goes again, in order. */
+  /** Queues all writes again in order, because those sent to the previous leader may be lost. */
   leaderChanged(): void {
     const { pending, turn } = this.#partition;
     this.#inFlight = 0;
@@ -163,8 +163,12 @@ export class Promotions {
   }
 
   /**
-   * Hands pending writes to the leader, as many as have room: first those that a call waits for, then what was handed over
-   * long ago, then those of this node in the order of their dots, then those whose origin stays away.
+   * Sends pending writes to the leader, up to the in-flight limits, in this order:
+   *
+   * 1. Writes that a consistent call waits for.
+   * 2. Writes that were sent long ago and need a retry.
+   * 3. This node's own writes, in dot order.
+   * 4. Writes that the accepting node has not promoted in time.
    */
   pump(): void {
     const { pending, canPropose } = this.#partition;
@@ -185,7 +189,7 @@ export class Promotions {
     this.#send(commands);
   }
 
-  // Each of these answers false if there was no room for all.
+  // Each of the `#handOver…` methods returns false if it reached the in-flight limits.
 
   #handOverWanted(commands: Uint8Array[]): boolean {
     for (const held of this.#partition.gates.wanted()) {
@@ -232,7 +236,7 @@ export class Promotions {
     const since = turn.now.monoMs - turn.options.timing.promotionGraceMs;
     const members = new Set(membersOf(config));
     for (const held of pending.foreign()) {
-      // Who is no member does not hand it to the leader.
+      // A node that is not a member of the group does not send its writes to the leader itself.
       const isDue = held.heldSinceMs <= since || (isLeader && !members.has(held.origin));
       if (!held.durable || held.promotionSentMs !== null || !isDue) continue;
       if (!this.#take(held, commands)) return false;
@@ -241,7 +245,7 @@ export class Promotions {
   }
 
   /**
-   * With what this node had seen of the key, if that is not under way yet: a clamped stamp could come out above its
+   * Takes `held` after the key's earlier unsent writes. Otherwise an earlier write's clamped timestamp could exceed its
    * successor's.
    */
   #takeWithSeen(held: Held, commands: Uint8Array[]): boolean {
@@ -252,7 +256,7 @@ export class Promotions {
     return true;
   }
 
-  /** False: no room. */
+  /** Adds the write to `commands`, or returns false if the in-flight limits are reached. */
   #take(held: Held, commands: Uint8Array[]): boolean {
     if (held.promotionSentMs === null) {
       if (this.#inFlight >= inFlightMax) return false;
@@ -311,8 +315,9 @@ export class Promotions {
   }
 
   /**
-   * Pushes to the peers that keep copies what they are not known to hold; `all`: also what was accepted just now. While promotion
-   * comes along only what a call waits for: a backlog would cost every node a sync to hold what it is about to get from the log.
+   * Pushes pending writes to the peers that are not known to have them. With `all`, this includes writes that were just
+   * accepted. While promotion makes progress, only writes that wait for `w` are pushed: a backlog would cost every node
+   * a sync for data that it is about to get from the log.
    */
   #push(all: boolean): void {
     const { turn, id, pending, canPropose } = this.#partition;
@@ -326,7 +331,8 @@ export class Promotions {
       this.#pushed.set(peer, pushed);
       const writes: PendingWrite[] = [];
       for (const held of isPromoting ? awaited : pending.all()) {
-        // Also to the node that accepted it: that may have lost its disk, and says if not.
+        // Push even to the node that accepted the write, which may have lost its disk. If it has the write, it just
+        // confirms.
         if (!held.durable || held.isHeldBy(peer)) continue;
         const sentMs = pushed.sentMs.get(held);
         if (sentMs !== undefined && now - sentMs < pushAgainMs) continue;

@@ -49,7 +49,7 @@ describe('quorum-less writes', () => {
     expect(
       world.settle(world.call('n2', { kind: 'receipt', receipt: receiptOf(calls[1_999]?.answer), wait: false })),
     ).toMatchObject({ state: 'promoted' });
-    // Later writes of one node overwrite its earlier ones knowingly: nothing conflicts.
+    // A node's later writes have seen its earlier ones, so overwriting them is not a conflict.
     expect(world.settle(world.call('n1', conflicts))).toMatchObject({ entries: [] });
   });
 
@@ -236,7 +236,7 @@ describe('quorum-less writes', () => {
     expect(forwards).toBeGreaterThan(10);
     expect(forwards).toBeLessThan(60);
     world.until(() => pendingCount() === 0);
-    // What was handed over is lost: what comes later does not wait for it.
+    // The writes sent to the leader are lost. Later writes must not wait for them.
     isCut = true;
     world.settle(world.call(node, set('lost', 'v', false)));
     world.run(10);

@@ -33,7 +33,7 @@ import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/values/view.ts';
 import { numberOf, rankOf, writerIn, type Slice } from '../state/slice.ts';
 
-/** The parts of a partition that a write without quorum goes through. */
+/** The components of a partition that a quorum-less write passes through. */
 export interface Holder extends OfflineCore {
   readonly views: LocalViews;
   readonly promotions: Promotions;
@@ -44,14 +44,17 @@ type Settled = Pick<WriteSettled, 'answer' | 'dot'>;
 
 type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
 
-/** Accepts writes without quorum: a stamp above all that this node has seen, a dot, and a sync. */
+/**
+ * Accepts quorum-less writes. Each write gets a dot and a timestamp above all that this node has seen, and is synced to
+ * disk.
+ */
 export class Quorumless {
   readonly #turn: Turn;
   readonly #clock: HybridClock;
-  /** By the number of the slice: its dots leave no holes that those of another one fill. */
+  /** The last sequence number for each hash range. Each range counts separately, so that its dots have no gaps. */
   readonly #lastSequences: number[];
   readonly #limits: ValueLimits;
-  /** Of this turn; null: none was given. */
+  /** The last timestamp assigned in this turn, or null if there was none. */
   #lastStamp: Stamp | null = null;
 
   constructor(turn: Turn, clock: HybridClock) {
@@ -108,18 +111,19 @@ export class Quorumless {
     this.#whenHeld(partition, held, { copies, timeoutMs, asking });
   }
 
-  /** Acknowledges the write once it is durable here and on as many other nodes as were asked for. */
+  /** Acknowledges the write once it is durable here and on the requested number of replicas. */
   #whenHeld(
     partition: Holder,
     held: Held,
     { copies, timeoutMs, asking }: { copies: number; timeoutMs: number | null; asking: Asking },
   ): void {
-    // What it led to here is as of now; the rest is the same later, and short-lived then.
+    // A response with the resulting value must be computed now. A register's response does not change, and is created
+    // later so that it is short-lived.
     const early = held.write.op.body.type === 'register' ? null : accepted(partition, held);
     partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, asking, early });
   }
 
-  /** null: there is nothing to do. */
+  /** Creates and stores the pending write. Returns null if the operation changes nothing. */
   #hold(
     partition: Holder,
     operation: QuorumlessOperation,
@@ -158,8 +162,9 @@ export class Quorumless {
   }
 
   /**
-   * A node that is put back to a backup, and not told so, has given more dots than its disk says. Its region hears of them from
-   * other regions: a write under one of them would be taken for promoted.
+   * A node that was restored from a backup without `--restored` has issued more dots than its disk records. Its region
+   * learns of those from other regions. They are skipped, because a write that reused one would count as already
+   * promoted.
    */
   #nextDot({ id, state: { header } }: Holder): Dot {
     const { slices, restored } = this.#turn;
@@ -169,26 +174,28 @@ export class Quorumless {
     return { replica, sequence: last + 1 };
   }
 
-  /** Dot and stamp are not used again, also after a restart with the clock set back. */
+  /** Records the dot and timestamp so that they are never reused, even after a restart with the clock set back. */
   #used(slice: number, sequence: number, stamp: Stamp): void {
     while (this.#lastSequences.length <= slice) this.#lastSequences.push(0);
     this.#lastSequences[slice] = sequence;
     this.#lastStamp = stamp;
   }
 
-  /** The node writes under a new name. */
+  /** Resets the sequence numbers, because the node has taken a new writer ID. */
   beginAnew(): void {
     this.#lastSequences.length = 0;
     this.#used(0, 0, this.#clock.next(0));
     this.flush();
   }
 
-  /** So many writes this node has accepted in the slice. */
+  /** The last sequence number that this node assigned in the hash range. */
   lastIn(slice: Slice): number {
     return this.#lastSequences[numberOf(slice, this.#turn.slices.roots)] ?? 0;
   }
 
-  /** With what was accepted in this turn. False: nothing was. */
+  /**
+   * Stores the last timestamp and sequence numbers in the turn's batch. Returns false if the turn accepted no write.
+   */
   flush(): boolean {
     const stamp = this.#lastStamp;
     if (stamp === null) return false;
@@ -201,7 +208,7 @@ export class Quorumless {
     return true;
   }
 
-  /** A retry of a write that is promoted already. */
+  /** Returns the response to a retry of a write that is already promoted, or null for any other write. */
   #settledBefore(partition: Holder, id: WriteId): Settled | null {
     const session = partition.state.sessions.find(id.client);
     if (session === null || !session.done.has(id.sequence)) return null;
@@ -233,7 +240,9 @@ export class Quorumless {
   }
 }
 
-/** The write is durable here. Its client hears so once as many nodes have it as were asked for. */
+/**
+ * Called when the write is durable on this node. Responds to the client once the requested number of replicas have it.
+ */
 export function acknowledge(partition: Holder, { held, copies, timeoutMs, asking, early }: WriteHeld): void {
   const { answer, isOpen } = asking;
   const given = early ?? accepted(partition, held);
@@ -277,14 +286,14 @@ function accepted(partition: Holder, { write }: Held): Extract<Answer, { kind: '
     version: body.type === 'delete' ? null : versionOf(stamp),
     receipt,
   } as const;
-  // What it led to here, where that is small.
+  // Include the resulting local value only for types whose values are small.
   if (body.type === 'register' || body.type === 'delete' || body.type === 'set' || body.type === 'document')
     return answer;
   const view = viewOf(partition.views.local(write.key));
   return view === null || view.type !== body.type ? answer : { ...answer, view };
 }
 
-/** null: it names a context that is none. */
+/** Returns null if the operation has an invalid causal context. */
 function requestOf(operation: QuorumlessOperation): WriteRequest | null {
   switch (operation.kind) {
     case 'set':

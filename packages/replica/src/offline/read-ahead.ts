@@ -8,18 +8,22 @@ interface Ahead extends KeyCopy {
   readonly bytes: number;
 }
 
-/** Beyond this the oldest are forgotten: local reads of their keys may go back until the node has caught up. */
+/**
+ * Beyond these limits the oldest values are dropped. Local reads of their keys may then return older values until the
+ * node catches up.
+ */
 const countMax = 16_384;
 const bytesMax = 16 * 1_024 * 1_024;
 
 /**
- * Values from replicas that are ahead of this one, which local reads return until this replica has caught up. They come from read repair,
- * and from consistent reads that the leader served for this node (I13). All replicas apply one log, so such a value includes the own one.
+ * Values from replicas that are ahead of this one, which local reads return until this replica has caught up. They come
+ * from read repair, and from consistent reads that the leader served for this node (I13). All replicas apply the same
+ * log, so such a value supersedes the local value.
  */
 export class ReadAhead {
   /** Differs between processes, because a restart loses the values. */
   readonly name: string;
-  /** The highest positions of all values. */
+  /** The highest log positions among all the values. */
   positions: Positions = new Map();
   readonly #byKey: Map<string, Ahead> = new Map();
   #bytes = 0;
@@ -44,7 +48,7 @@ export class ReadAhead {
     }
   }
 
-  /** The value to read in place of the own one; undefined: the own one is as new. */
+  /** The value to read instead of the local value, or undefined if the local state is at least as new. */
   find(key: string, applied: number): Value | null | undefined {
     return this.copyOf(key, applied)?.value;
   }
@@ -59,7 +63,7 @@ export class ReadAhead {
     return Array.from(this.#byKey.keys()).filter((key) => key.startsWith(prefix));
   }
 
-  /** The own state has come to `applied`. */
+  /** Drops all values once the local applied index has reached the newest of them. */
   caughtUp(applied: number): void {
     if (this.#appliedMax === 0 || applied < this.#appliedMax) return;
     this.#appliedMax = 0;

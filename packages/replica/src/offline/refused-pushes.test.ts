@@ -5,7 +5,7 @@ import { RefusedPushes } from './refused-pushes.ts';
 
 const dot = (sequence: number, replica = 1): Dot => ({ replica: replicaId(replica), sequence });
 
-/** Which of the dots 1 to 6 have to wait, where those of `here` are held or settled. */
+/** Returns the dots from 1 to 6 that must wait, given that the dots in `here` are pending or settled on this node. */
 function waiting(refused: RefusedPushes, here: readonly number[], nowMs = 0): number[] {
   return [1, 2, 3, 4, 5, 6].filter((sequence) =>
     refused.isAfterOne(dot(sequence), (one) => here.includes(one.sequence), nowMs),

@@ -1,11 +1,14 @@
 import type { ReplicaId } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 
-/** A node that does not push again for so long what was refused does not have it any more: it is waited for no longer. */
+/**
+ * If a refused write is not pushed again within this time, the sender no longer has it, and later writes stop waiting
+ * for it.
+ */
 const giveUpMs = 10_000;
 
 interface Range {
-  /** The first that was refused and is not here, and the last. */
+  /** The first refused sequence number that is still missing, and the last refused one. */
   next: number;
   last: number;
   /** When `next` was refused. */
@@ -13,8 +16,8 @@ interface Range {
 }
 
 /**
- * Pushed writes that this node had no room for, by the node that accepted them. What that one wrote after them has to wait, or it
- * might be promoted from here without them: holders hand over in dot order. Dots leave no holes.
+ * Tracks the pushed writes that this node had no room for, by writer. That writer's later writes must be refused too,
+ * or this node might promote them without their predecessors: nodes promote in dot order. A writer's dots have no gaps.
  */
 export class RefusedPushes {
   readonly #ranges: Map<ReplicaId, Range> = new Map();
@@ -30,7 +33,10 @@ export class RefusedPushes {
     range.last = Math.max(range.last, sequence);
   }
 
-  /** True if one before it was refused, and did not come since: `isHere` knows which are held or settled. */
+  /**
+   * True if an earlier write of this writer was refused and is still missing. `isHere` returns whether a dot is pending
+   * or settled.
+   */
   isAfterOne({ replica, sequence }: Dot, isHere: (dot: Dot) => boolean, nowMs: number): boolean {
     const range = this.#ranges.get(replica);
     if (range === undefined) return false;

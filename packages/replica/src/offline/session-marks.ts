@@ -4,13 +4,13 @@ import { meant, type Position } from '../state/slice.ts';
 import type { OfflineCore } from './core.ts';
 
 /*
- * A replica can show values that are ahead of its log positions: its region has merged some pages of another region's state, or a read
- * has repaired some of its keys. A session that reads there may have seen the later positions (I13), but the replica cannot report them
- * as its own, because it lacks their other writes. It reports *marks* instead.
+ * A replica can show values that are ahead of its log positions: its region has merged some pages of another region's
+ * state, or a read has repaired some of its keys. A session that reads there may have seen the later positions (I13),
+ * but the replica cannot report them as its own, because it lacks their other writes. It reports *marks* instead.
  *
- * Clients of all releases keep a map from origins to sequences, so a mark has that form. Its origin is the log's, with the high 16 bits
- * changed by a *scope*: the region's life for merged pages, and the process for repairs. Within its scope, a mark is met as long as
- * those values are there. Elsewhere it stands for the log position itself.
+ * Clients of all releases keep a map from origins to sequences, so a mark has that form. Its origin is the log's, with
+ * the high 16 bits changed by a *scope*: the region's incarnation for merged pages, and the process for repairs. Within
+ * its scope, a mark is satisfied as long as the replica has those values. Elsewhere it means the log position itself.
  */
 
 type Replica = Pick<OfflineCore, 'state' | 'readAhead'>;
@@ -27,7 +27,7 @@ export function sessionPositions(replica: Replica): Position[] {
   const marks = scopesOf(replica).flatMap(({ scope, positions }) =>
     [...positions].flatMap(([origin, sequence]) => {
       const mark = { origin: inScope(origin, scope), sequence };
-      // A mark never stands alone, or `dropCoveredMarks` would take it for the log's position.
+      // Always report the log's own position too, or `dropCoveredMarks` would mistake the mark for it.
       return origin === pages || header.origins.has(origin) ? [mark] : [mark, { origin, sequence: 0 }];
     }),
   );

@@ -5,20 +5,27 @@ import type { Turn } from '../turn/turn.ts';
 
 const reportEveryMs = 500;
 const reportKeptMs = 3_000;
-/** Nodes notice at different times that a member has stopped or started, which looks like a broken link meanwhile. */
+/**
+ * How long a peer must stay better connected before leadership moves. Nodes notice at different times that a member has
+ * stopped or started, which briefly looks like a broken link.
+ */
 const confirmMs = 1_500;
 
 interface Report {
   readonly unreached: readonly NodeId[];
   readonly atMs: number;
-  /** Since when its reports have shown the peer to be better connected than this node; null: they do not. */
+  /**
+   * The time since which the peer's reports have shown it to be better connected than this node, or null if they do
+   * not.
+   */
   readonly betterSinceMs: number | null;
 }
 
 /**
- * A node that is cut off from a leader cannot serve that partition, and Raft keeps the leader as long as it has a majority. So a leader
- * hands over to a voter that reaches every member that it reaches itself, and more. No node loses its leader by such a move, so the
- * moves come to an end. A region whose links all work sends no reports.
+ * Moves leaders around partial network partitions. A node that cannot reach a leader cannot serve that partition, yet
+ * Raft keeps the leader as long as it has a majority. A leader therefore transfers leadership to a voter that reaches a
+ * strict superset of the members that it reaches itself. No node loses its leader by such a move, so the moves
+ * terminate. A region whose links all work sends no reports.
  */
 export class Connectivity {
   readonly #turn: Turn;
@@ -43,7 +50,7 @@ export class Connectivity {
     const isBetter = unreached.length < own.length && unreached.every((member) => own.includes(member));
     const betterSinceMs = isBetter ? (this.#reports.get(from)?.betterSinceMs ?? monoMs) : null;
     this.#reports.set(from, { unreached, atMs: monoMs, betterSinceMs });
-    // A node that reaches everybody reports only in response.
+    // A node that reaches all members reports only in response.
     if (unreached.length > 0 && own.length === 0) this.#report(from);
   }
 

@@ -10,7 +10,10 @@ import { placeholderKey } from './scope.ts';
 
 type Ordered = Answer & { readonly order: LeaseOrder };
 
-/** The root's response to a grant or revocation. The forwarding node passes its order on to the other descendants. */
+/**
+ * Adds the lease order to the initial partition's response to a grant or revocation. The forwarding node passes the
+ * order on to the other descendants.
+ */
 export function withOrder(answer: Answer, { lease, ttlMs, order, atMs }: LeaseOrder): Ordered {
   return { ...answer, order: { lease, ttlMs, order, atMs } };
 }
@@ -20,8 +23,8 @@ function isOrdered(answer: Answer): answer is Ordered {
 }
 
 /**
- * Clients know only a region's initial partitions, the roots. Some requests for a root that has split concern all of its descendants, its
- * family, and their responses are merged:
+ * Sends a request to all descendants (the *family*) of an initial partition that has split, and merges their responses.
+ * Clients know only the initial partitions, and some requests cannot be routed to a single descendant:
  *
  * - A lease can hold keys in any descendant, so each has a copy (`state/leases/lease-order.ts`).
  * - A ticket, or a receipt from before the split, does not identify its key.
@@ -46,7 +49,10 @@ export class Families {
     });
   }
 
-  /** The root's decision is final, so no fence stops this. At the deadline the client gets a ticket, whose resolution resumes here. */
+  /**
+   * Forwards a grant or revocation to the other descendants. The initial partition's decision is final, so no fence
+   * stops this. At the deadline the client gets a ticket, and resolving it resumes here.
+   */
   #handOn({ order, ...answer }: Ordered, { request, partitions, asking, startMs }: Call): void {
     const { options } = this.#turn;
     const { lease, ttlMs } = order;
@@ -80,7 +86,7 @@ export class Families {
       const answer = (given: Answer): void => {
         if (!isOpen()) return;
         answers[at] = given;
-        // Only the partition that has the key can say so.
+        // Only the partition that owns the key can report a final result.
         isAnswered = kind === 'resolve' ? isCarriedOut(given) : kind === 'receipt' && isSettled(given);
         if (isAnswered) onAnswer(given);
         else if (answers.every((one) => one !== null)) onAnswer(joined(kind, answers));
@@ -127,14 +133,17 @@ function joined(kind: string | undefined, answers: readonly Answer[]): Answer {
       return error ?? withLeaseKeys({ kind: 'renewed', ended, timeout }, answers.flatMap(leaseKeysIn));
     }
     default: {
-      // A lease that has ended in one of them has ended; one that is not renewed in all is not.
+      // A lease has expired if it has expired in any descendant, and is renewed only if all of them renewed it.
       const ended = kind === 'leaseKeepAlive' ? withOutcome('LEASE_NOT_FOUND') : undefined;
       return ended ?? withOutcome('undecided') ?? error ?? withOutcome('notApplied') ?? first;
     }
   }
 }
 
-/** True for a sub-request that may be one of several for a family. The sending node has already admitted the request. */
+/**
+ * True for a sub-request that may be one of several to a partition's descendants. The sending node has already admitted
+ * the request.
+ */
 export function isFamilyPart({ operation }: ClientRequest): boolean {
   const { kind } = operation;
   if (kind === 'get') return operation.key === placeholderKey;

@@ -8,12 +8,16 @@ import { groupsLayout, type GroupFacts } from '../turn/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Places } from './places.ts';
 
-/** A leader tells of so many changes in one term at most; the next leader has the next term. */
+/**
+ * The number of fact versions available in one term. The term forms the high part of the version, so a new leader's
+ * facts always win.
+ */
 const changesPerTerm = 65_536;
 
 /**
- * Gossip, in a region with more members than copies: there most nodes share no group but partition 0, and hear no heartbeat of each other.
- * It tells who is dead, and carries what leaders say of their groups around a line that is cut.
+ * Runs gossip in a region with more members than the replication factor. Most nodes there share no group except
+ * partition 0, and so exchange no heartbeats. Gossip detects dead nodes, and carries the leaders' group reports around
+ * broken links.
  */
 export class GossipMembership {
   readonly #turn: Turn;
@@ -24,14 +28,14 @@ export class GossipMembership {
   #members: readonly MemberRecord[] = [];
   #changes = 0;
 
-  /** `onChange`: somebody has died or is back, or another one leads. */
+  /** `onChange` is called when a member dies or recovers, or a leader changes. */
   constructor(turn: Turn, places: Places, onChange: () => void) {
     this.#turn = turn;
     this.#places = places;
     this.#onChange = onChange;
   }
 
-  /** In how many ticks there is something to do. */
+  /** The number of ticks until gossip has work. */
   restTicks(): number {
     const { now, options } = this.#turn;
     return Math.max(
@@ -65,7 +69,7 @@ export class GossipMembership {
     this.#swim?.receive(from, message, this.#turn.now.monoMs);
   }
 
-  /** Groups that this node leads, when anything of them has changed. */
+  /** Spreads the reports of the groups that this node leads. It is called when any of them changes. */
   spread(groups: readonly GroupFacts[]): void {
     if (this.#swim === null) return;
     this.#changes++;
@@ -98,7 +102,7 @@ export class GossipMembership {
     });
   }
 
-  /** A leader that can be reached tells sooner himself. */
+  /** Applies a group report, unless its leader is connected, because direct reports arrive sooner. */
   #heard({ bytes }: Fact): void {
     const reader = new ByteReader(bytes);
     const leader = readNode(reader);

@@ -21,7 +21,7 @@ export interface HandoffParts {
 
 interface Callbacks {
   readonly onAnswer: (answer: Answer) => void;
-  /** There is no result. Try a replica again, or this node, but not before `nextMs`. */
+  /** Called when there is no result. The caller tries a replica or this node again, but not before `nextMs`. */
   readonly onNothing: (nextMs: number) => void;
 }
 
@@ -50,7 +50,10 @@ export class HintedHandoff {
     return true;
   }
 
-  /** Only a replica can wait for the session's writes in the partition, so this node's timestamp may be lower than theirs (I13). */
+  /**
+   * True if the session has seen writes in the partition. Only a replica can wait for those, so this node's timestamp
+   * may be lower than theirs (I13).
+   */
   #namesPartition(request: ClientRequest, id: PartitionId): boolean {
     const { slices } = this.#turn;
     const root = id % slices.roots;
@@ -68,7 +71,7 @@ export class HintedHandoff {
     const timeoutMs = Math.min(request.timeoutMs ?? waitMs, waitMs);
     const finish = (answer: Answer): void => {
       if (answer.kind !== 'key') return onAnswer(answer);
-      // A response without a version says that the key does not exist, which is known only if it was deleted here.
+      // A response without a version means that the key does not exist, which is known only if it was deleted here.
       if (answer.version === null && this.#parts.partitions[id]?.views.shown(operation.key) === null) onNothing(nextMs);
       else onAnswer(behindOf(answer));
     };
@@ -93,7 +96,10 @@ export class HintedHandoff {
   }
 }
 
-/** Such a change removes what the node sees. A hint node sees nothing, and would report success without an effect. */
+/**
+ * True if the change removes the writes that the node has seen. A hint node has seen none, and would report success
+ * without an effect.
+ */
 function removesSeen(change: ValueChange): boolean {
   return 'action' in change && ['remove', 'disable', 'reset', 'compact'].includes(change.action);
 }

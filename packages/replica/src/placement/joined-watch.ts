@@ -17,7 +17,7 @@ interface ClientWatch {
   readonly handle: RequestHandle;
   readonly operation: WatchOperation;
   readonly partitions: readonly PartitionId[];
-  /** The watch has ended itself with an error. */
+  /** Called when the watch has terminated with an error. */
   readonly onOver: () => void;
 }
 
@@ -25,24 +25,24 @@ interface ClientWatch {
 interface Source {
   readonly partitions: readonly PartitionId[];
   readonly sent: SentSubRequest;
-  /** It has another page, and waits until the client has room. */
+  /** The source has another page, and waits until the client has room. */
   isWaiting: boolean;
-  /** The client has received a part of its state. */
+  /** The client has received part of this source's state. */
   isInState: boolean;
 }
 
-/** The most events that may wait for the end of a state. Beyond it, the watch starts over. */
+/** The maximum number of events that may be buffered while the state is sent. Beyond it, the watch starts over. */
 const heldEventsMax = 50_000;
 const retryMs = 50;
 
 /**
- * Merges the watches of several nodes into one, with an ordinary cursor. If one node has to send its state, all do, one after the other,
- * because a client drops the keys that a state lacks.
+ * Merges the watches of several nodes into one watch with an ordinary cursor. If one node has to send its full state,
+ * all nodes do so in turn, because a client drops the keys that a state lacks.
  */
 export class JoinedWatch {
   readonly #context: Context;
   readonly #watch: ClientWatch;
-  /** By partition: the client has the changes up to this index; null: not known yet. */
+  /** For each partition, the log index up to which the client has the changes, or null if it is not known yet. */
   readonly #positions: CursorPositions;
   readonly #sources: Set<Source> = new Set();
   /** The partitions whose state is still to be sent. Empty while the watch follows changes. */
@@ -51,7 +51,7 @@ export class JoinedWatch {
   #isInState = false;
   /** Changes that wait for the end of the state, or until every source has reported where it starts. */
   #held: { readonly source: Source; readonly page: WatchPage }[] = [];
-  /** Partitions without a responding source, and since when. */
+  /** The time since which each partition has had no responding source. */
   readonly #silentSinceMs: Map<PartitionId, number> = new Map();
   /** Partitions that have been silent for too long, or whose source reports `behind`. */
   readonly #behind: Set<PartitionId> = new Set();
@@ -69,7 +69,10 @@ export class JoinedWatch {
     else this.#follow(watch.partitions);
   }
 
-  /** Ends the watch, and returns an operation that continues it; null: that is impossible, and the client got an error. */
+  /**
+   * Stops the watch, and returns an operation that resumes it. If it cannot be resumed, sends the client an error and
+   * returns null.
+   */
   take(): WatchOperation | null {
     this.stop();
     const { handle, operation } = this.#watch;
@@ -103,7 +106,7 @@ export class JoinedWatch {
     }
   }
 
-  /** Asks the next node for its part of the state, unless one is still sending. */
+  /** Requests the next node's part of the state, unless a node is still sending its part. */
   #requestState(): void {
     if ([...this.#sources].some((source) => this.#sendsState(source))) return;
     for (const { to, partitions } of this.#context.forwarder.groupsOf(this.#unsent))
@@ -126,14 +129,14 @@ export class JoinedWatch {
 
   #lost(source: Source): void {
     if (!this.#sources.delete(source)) return;
-    // Its successor resumes from what the client was sent, and so sends these again.
+    // The replacement source resumes from the client's position, and so sends these pages again.
     this.#held = this.#held.filter((one) => one.source !== source);
     if (source.isInState) return this.#startOver();
     const { partitions } = source;
     this.#retry(partitions, () => (this.#sendsState(source) ? this.#requestState() : this.#follow(partitions)));
   }
 
-  /** Schedules another attempt, and tells the client when the partitions have had no source for too long. */
+  /** Schedules another attempt, and notifies the client when the partitions have had no source for too long. */
   #retry(partitions: readonly PartitionId[], run: () => void): void {
     const { turn } = this.#context;
     const { monoMs } = turn.now;
@@ -166,7 +169,10 @@ export class JoinedWatch {
     if (this.#hasPositions(this.#watch.partitions.filter((id) => !heard.has(id)))) this.#sendChanges();
   }
 
-  /** A client that has a part of a state must ask for the new one itself; see {@link stateBroken}. */
+  /**
+   * Restarts with a full state. A client that has received part of a state must request the new one itself; see {@link
+   * stateBroken}.
+   */
   #startOver(): void {
     this.stop();
     if (this.#isInState) {

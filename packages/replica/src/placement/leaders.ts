@@ -4,7 +4,7 @@ import type { Turn } from '../turn/turn.ts';
 import { Connectivity } from './connectivity.ts';
 import type { Places } from './places.ts';
 
-/** Who leads a partition, and who could. */
+/** A partition's current leader, and the voters that could replace it. */
 export interface LedGroup {
   readonly partition: PartitionId;
   readonly leader: NodeId | null;
@@ -12,13 +12,16 @@ export interface LedGroup {
 }
 
 /**
- * Nobody hands anything over before the same nodes have led for so long: after a move, or a failure, others may be about to. A node that
- * stops hands over what it leads in a fifth of this time, and gets nothing back.
+ * Leaders must be unchanged for this long before rebalancing, because more changes may follow a move or a failure. A
+ * stopping node transfers its leaderships in a fifth of this time, and so gets none back.
  */
 const calmMs = 5_000;
 const lookEveryMs = 250;
 
-/** Leaders have more to do than others. So one that leads two partitions more than another holder of one of them hands that over. */
+/**
+ * Balances leaders across nodes, because leaders do more work than followers. A node transfers a partition to another
+ * of its voters if that voter leads at least two fewer partitions.
+ */
 export class Leaders {
   /** Moves leaders around broken links, which takes precedence over balance. */
   readonly connectivity: Connectivity;
@@ -63,7 +66,10 @@ export class Leaders {
   }
 }
 
-/** What `node` is to hand over, and to whom: to the one that leads least. null: it leads no more than others could. */
+/**
+ * Chooses a partition for `node` to transfer, and the voter that leads the fewest partitions as the target. Returns
+ * null if no transfer would improve the balance.
+ */
 export function nextHandOver(
   node: NodeId,
   groups: readonly LedGroup[],

@@ -9,31 +9,34 @@ import type { Places } from './places.ts';
 import { copiesWanted, fullMembers, placeMembers } from './traits.ts';
 
 const planEveryMs = 200;
-/** Partitions that change their holders at once: each sends all of its data, and clients want the network and the disks, too. */
+/**
+ * The maximum number of concurrent partition moves. Each sends all of a partition's data, and competes with clients for
+ * network and disk.
+ */
 const movesMax = 2;
 const copiesDefault = 3;
 
-/** Where the partitions belong. */
+/** The desired placement of the partitions. */
 interface Plan {
-  /** What it follows from. */
+  /** The serialized inputs of the plan, used as its cache key. */
   readonly of: string;
-  /** Those that can be counted on. */
+  /** The nodes that are eligible to host replicas. */
   readonly nodes: readonly NodeId[];
-  /** By partition. */
+  /** The desired replica nodes of each partition. */
   readonly holders: readonly (readonly NodeId[])[];
 }
 
 /**
- * The leader of partition 0 brings the table of places in line with what follows from the members, a few partitions at a time; each
- * step is an entry of the log. The leaders of the partitions bring their groups in line with the table. So whoever leads next goes on
- * from what is there.
+ * Runs on the leader of partition 0, and moves the placement table toward the desired placement, a few partitions at a
+ * time. The leader of each partition then reconfigures its group to match the table. Every step is a log entry, so a
+ * new leader resumes where the previous one stopped.
  */
 export class Mover {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
   #plannedMs = Number.NEGATIVE_INFINITY;
-  /** Since when a member has not been connected, as far as this leader has seen it. */
+  /** The time since which this leader has seen each member as down. */
   readonly #awaySinceMs: Map<NodeId, number> = new Map();
   #plan: Plan | null = null;
 
@@ -59,7 +62,7 @@ export class Mover {
     if (commands.length > 0) first.proposals.proposeTogether(commands);
   }
 
-  /** Everything is where it was: on all that vote. A region that had more of them than copies are usual keeps as many copies. */
+  /** Creates the initial table, which matches the current placement: every partition is on all voters. */
   #begin(members: readonly MemberRecord[]): Command[] {
     const holders = members.flatMap(({ node, learner }) => (learner ? [] : [node]));
     const copies = this.#turn.options.replication ?? Math.max(copiesDefault, holders.length);
@@ -75,14 +78,14 @@ export class Mover {
   #next(table: PlacementTable, members: readonly MemberRecord[]): Command[] {
     const { holders: plan, nodes } = this.#planOf(table, members);
     const commands: Command[] = [];
-    // Whoever comes again under the name of one that went is to get its share.
+    // Stop draining nodes that have left, so that a new node with the same name gets replicas.
     const drained = table.drained.filter((node) => members.some((member) => member.node === node));
     const copies = copiesWanted(table, fullMembers(table, members));
     if (drained.length < table.drained.length || copies !== table.copies)
       commands.push({ kind: 'placementRules', rules: { copies, drained } });
     const ids = this.#turn.slices.all().slice(1);
     const unplaced = ids.filter((id) => !table.holders.has(id));
-    // A half begins where its whole was.
+    // A partition that a split created starts on the nodes of its parent.
     for (const partition of unplaced) {
       const holders = this.#places.groupOf(partition)?.voters;
       if (holders !== undefined) commands.push({ kind: 'place', partition, holders });
@@ -92,7 +95,8 @@ export class Mover {
       const holders = plan[id] ?? [];
       const before = table.holders.get(id) ?? [];
       if (unplaced.includes(id) || holders.length === 0 || same(holders, before)) continue;
-      // A move that is under way ends first, as its new holders may have most of the data, unless one of them is not to be counted on.
+      // Let a move in progress finish, because its targets may have most of the data, unless one of them is no longer
+      // eligible.
       const isMoving = moving.includes(id);
       if (isMoving ? before.every((node) => nodes.includes(node)) : moving.length + commands.length >= movesMax)
         continue;
@@ -101,7 +105,7 @@ export class Mover {
     return commands;
   }
 
-  /** Those that are to hold the partition do, as its leader says. */
+  /** True if the partition's leader reports exactly the voters that the table lists. */
   isSettled(id: PartitionId, { holders }: PlacementTable): boolean {
     const group = this.#places.groupOf(id);
     return group !== null && !group.isChanging && same(group.voters, holders.get(id) ?? []);
@@ -113,7 +117,7 @@ export class Mover {
     const { replaceAfterMs } = this.#turn.options.timing;
     const { monoMs } = this.#turn.now;
     const there = full.filter((node) => monoMs - (this.#awaySinceMs.get(node) ?? monoMs) < replaceAfterMs);
-    // Fewer copies than wanted are no better without those that are away.
+    // If too few nodes are up to reach the replication factor, excluding the down nodes gains nothing.
     const nodes = there.length >= copies ? there : full;
     const all = placeMembers(nodes, table);
     const of = JSON.stringify([copies, all, this.#partitions.length]);
@@ -124,7 +128,7 @@ export class Mover {
   #noteAway(members: readonly MemberRecord[]): void {
     const { now, connected, dead, options } = this.#turn;
     for (const { node } of members) {
-      // Where there is gossip it has to agree: this node's own line may be all that is cut.
+      // If gossip is running, it must agree, because only this node's own link may be broken.
       if (node === options.node || connected.has(node) || dead?.has(node) === false) this.#awaySinceMs.delete(node);
       else if (!this.#awaySinceMs.has(node)) this.#awaySinceMs.set(node, now.monoMs);
     }

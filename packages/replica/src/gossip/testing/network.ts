@@ -2,15 +2,15 @@ import { assertPresent, nodeId, randomChance, randomInt, SeededRandom, type Node
 import type { Fact, GossipMessage } from '../message.ts';
 import { Swim, type Health } from '../swim.ts';
 
-/** One life of a node. */
+/** One process of a node, from its start until it is killed. */
 export interface Process {
   readonly node: NodeId;
   readonly swim: Swim;
-  /** What `onFact` told, by name. */
+  /** The facts that `onFact` reported, by name. */
   readonly facts: Map<number, Fact>;
   /** `nextDueMs`, as read after the last call. */
   dueMs: number;
-  /** What arrived during a pause; null while the process runs. */
+  /** Messages that arrived during a pause, or null while the process runs. */
   held: Delivery[] | null;
 }
 
@@ -30,7 +30,7 @@ export interface Change {
 export class Network {
   nowMs = 0;
   loss = 0;
-  /** The share of messages that arrive a second time, up to 3 s late. */
+  /** The fraction of messages that arrive a second time, up to 3 s late. */
   repeats = 0;
   isCut: (from: NodeId, to: NodeId) => boolean = () => false;
   onSend: (delivery: Delivery) => void = () => {};
@@ -38,7 +38,7 @@ export class Network {
   readonly changes: Change[] = [];
   readonly random: SeededRandom;
   readonly #processes = new Map<NodeId, Process>();
-  /** By the time of arrival. */
+  /** Messages by arrival time. */
   readonly #inFlight = new Map<number, Delivery[]>();
 
   constructor({ size, seed }: { readonly size: number; readonly seed: number }) {
@@ -59,7 +59,7 @@ export class Network {
     return assertPresent(this.#processes.get(node), 'not running', { node });
   }
 
-  /** A new life that remembers nothing. */
+  /** Starts a new process for the node, without any earlier state. */
   start(node: NodeId, members: readonly NodeId[] = this.nodes): void {
     const facts = new Map<number, Fact>();
     const swim = new Swim({
@@ -77,7 +77,7 @@ export class Network {
     this.#processes.delete(node);
   }
 
-  /** The timer of the process fires before it reads what has arrived meanwhile: the worse order. */
+  /** Pauses a process. On resuming, its timer fires before it reads the queued messages, which is the worse order. */
   pause(node: NodeId, ms: number): void {
     const paused = this.process(node);
     const held: Delivery[] = [];
@@ -147,7 +147,7 @@ export class Network {
   }
 }
 
-/** The highest figure that `trial` gives for the seeds 1 to `seeds`. */
+/** The highest result of `trial` for the seeds 1 to `seeds`. */
 export function worstOf(seeds: number, trial: (seed: number) => number): number {
   return Math.max(...Array.from({ length: seeds }, (_, index) => trial(index + 1)));
 }

@@ -14,17 +14,17 @@ import {
 import { skipTagged } from '../tagged.ts';
 import { attributesLayout, type Attributes } from './attributes.ts';
 
-/** What the state machine holds for one key: a value of any type, or the tombstone of one. */
+/** The state machine's record for one key: a value of any type, or a tombstone. */
 export interface KeyRecord {
   readonly value: Value;
-  /** The lease that the key is attached to, which only this region knows. */
+  /** The lease that the key is attached to. It is not replicated to other regions. */
   readonly lease: string | null;
   /**
-   * The value's stamp was fixed by a leader, above or below the one that its writer gave it, which is this: whoever saw the
-   * write before its promotion names it so. null: it is as it was given.
+   * The timestamp that the writer assigned, if the leader changed it at promotion; otherwise null. Clients and nodes
+   * that saw the write before its promotion refer to it by this timestamp.
    */
   readonly given: Stamp | null;
-  /** Of a register that was written while history was on. */
+  /** Present for a register that was written while history was enabled. */
   readonly revisions?: KeyRevisions | undefined;
   /** See {@link Holding}. Absent means 0. */
   readonly lockIndex?: number | undefined;
@@ -32,7 +32,7 @@ export interface KeyRecord {
   readonly attributes?: Attributes | undefined;
 }
 
-/** What a key has in this region only. */
+/** The lease and lock state of a key, which exist only in this region. */
 export interface Holding {
   /** The attached lease. If it is a session, that session holds the key's lock. */
   readonly lease: string | null;
@@ -47,7 +47,7 @@ export interface KeyRevisions {
   readonly changeCount: number;
 }
 
-/** Encoded records are held until they are durable. */
+/** Memory for encoded records, which are retained until they are durable. */
 const stagedSlab = new Slab();
 
 const hasLease = 1;
@@ -86,12 +86,12 @@ function registerBytes({ value }: KeyRecord): number {
   return first?.type === 'register' ? (first.value?.length ?? 0) : 0;
 }
 
-/** The contents are copies, since `bytes` may be storage's own memory. */
+/** Decodes from a copy, because `bytes` may be the storage's own memory. */
 export function decodeKeyRecord(bytes: Uint8Array): KeyRecord {
   return viewKeyRecord(bytes.slice());
 }
 
-/** The contents are views of `bytes`, which stay as they are. */
+/** Decodes without copying. The result refers to `bytes`, which must not change afterwards. */
 export function viewKeyRecord(bytes: Uint8Array): KeyRecord {
   const reader = new ByteReader(bytes);
   const flags = reader.u8();
@@ -109,8 +109,8 @@ function readRevisions(reader: ByteReader): KeyRevisions {
 }
 
 /**
- * How much of a record has to be taken apart to decode it. A register is a view, whatever its size; a thousand elements of a set take a
- * millisecond.
+ * Estimates the cost of decoding a record, in bytes to parse. A register costs 0 at any size, because its value is a
+ * view. A set of a thousand elements takes about a millisecond.
  */
 export function bytesToDecode(record: Uint8Array): number {
   const reader = new ByteReader(record);
@@ -125,12 +125,18 @@ export function bytesToDecode(record: Uint8Array): number {
   return count === 1 && valueTypes[type] === 'register' ? 0 : record.length;
 }
 
-/** False if the record holds no register that a lease can delete. Other types are slow to decode, so scans ask this first. */
+/**
+ * False if the record holds no register that a lease can delete. Other types are slow to decode, so scans check this
+ * first.
+ */
 export function mayBeLeased(record: Uint8Array): boolean {
   return ((record[0] ?? 0) & (hasLease | hasAttributes)) !== 0 || bytesToDecode(record) === 0;
 }
 
-/** {@link KeyRecord.given} of a value whose latest write is `op`, to which its writer gave the stamp `given`. */
+/**
+ * Returns {@link KeyRecord.given} for a value whose latest write is `op`. `given` is the timestamp that the writer
+ * assigned.
+ */
 export function renamedFrom(op: Operation, given: Stamp): Stamp | null {
   return equalStamps(given, op.stamp) ? null : given;
 }

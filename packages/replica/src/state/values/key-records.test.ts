@@ -9,7 +9,7 @@ import { KeyRecords } from './key-records.ts';
 
 const keys = stateKeys(partitionId(0), 0);
 
-/** What the storage holds lies in memory that it uses again. */
+/** A storage that reuses the memory in which it returns values. */
 class Memory extends MemoryStorage {
   gets = 0;
 
@@ -60,7 +60,7 @@ function made(): { memory: Memory; records: KeyRecords; save: () => void } {
   return { memory, records: new KeyRecords(keys, store, () => true), save };
 }
 
-/** A storage in which the tree has `a`. */
+/** Returns a storage that holds `record` under the key `a`. */
 function treeWith(record: KeyRecord): Memory {
   const memory = new Memory();
   memory.enqueue([{ key: keys.user('a'), value: encodeKeyRecord(record) }]);

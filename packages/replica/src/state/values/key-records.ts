@@ -7,16 +7,16 @@ import { bytesToDecode, encodeKeyRecord, viewKeyRecord, writeKeyRecord, type Key
 /** The records of the keys of one partition. The store caches registers, and values of the other types are cached here, decoded. */
 export class KeyRecords {
   readonly deleted: DeletedRanges = new DeletedRanges();
-  /** Is called for every record that is written or deleted. */
+  /** Called for every record that is written or deleted. */
   onChange: ((key: string) => void) | null = null;
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #owns: (key: string) => boolean;
   readonly #decoded = new DecodedRecords();
-  /** The last key and its name in storage, since a command uses a key several times in a row. */
+  /** The most recently used key and its storage key, cached because a command uses a key several times in a row. */
   #key = '';
   #name: string;
-  /** The last key is known to have no record. */
+  /** True if `#key` is known to have no record. */
   #isAbsent = false;
 
   constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
@@ -38,7 +38,7 @@ export class KeyRecords {
     return record;
   }
 
-  /** How much {@link read} would have to decode; 0 for a register, or a value that is decoded already. */
+  /** The number of bytes that {@link read} would have to decode: 0 for a register or an already decoded value. */
   bytesToDecode(key: string): number {
     const bytes = this.#decoded.has(key) ? undefined : this.#stored(key);
     return bytes === undefined ? 0 : bytesToDecode(bytes);
@@ -65,7 +65,7 @@ export class KeyRecords {
     this.#store.deferDelete(this.#nameOf(key));
   }
 
-  /** The value is encoded when somebody reads it from the store, or when it is saved: once for many changes. */
+  /** Defers encoding until the record is read from the store or saved, so that many changes share one encoding. */
   #putTyped(key: string, record: KeyRecord): void {
     this.#decoded.put(key, withOwnRegister(record));
     this.#store.deferMade(this.#nameOf(key), () => encodeKeyRecord(record));
@@ -91,7 +91,9 @@ function isLoneRegister({ value }: KeyRecord): boolean {
   return value.parts.length === 1 && value.parts[0]?.type === 'register';
 }
 
-/** A hidden register, or one that hides others: a view of it would keep the whole log entry in memory. */
+/**
+ * Copies the bytes of a register that shares its key with other types. A view would keep the whole log entry in memory.
+ */
 function withOwnRegister(record: KeyRecord): KeyRecord {
   const [first, ...others] = record.value.parts;
   if (first?.type !== 'register' || first.value === null || first.value.length === first.value.buffer.byteLength)

@@ -19,11 +19,15 @@ import { isRegister, replacesRegister } from './same.ts';
 import { takesUnseen } from './taken-away.ts';
 import type { Effect } from '../regions/region-entry.ts';
 
-/** The facts of the state that decide on writes which come late. */
+/**
+ * The header fields that decide the outcome of a late write: the highest collected tombstone timestamp and the causal
+ * context.
+ */
 export type Known = Pick<StateHeader, 'collected' | 'context'>;
 
 /**
- * The stamp under which a promotion takes effect. null: a delete that is forgotten by now took away what it was made on.
+ * Returns the timestamp with which a promotion takes effect. Returns null if the value that the write was based on has
+ * been deleted and the tombstone has been collected.
  */
 export function finalStamp(
   { op, base, baseDeleted }: Promotion,
@@ -32,26 +36,29 @@ export function finalStamp(
 ): Stamp | null {
   if (current === null) {
     if (compareStamps(clamped, known.collected) > 0) return clamped;
-    // What it takes away has not been here yet, and may come to others, who have to hear of it.
+    // The delete removes a write that has not arrived here yet. That write may reach other regions, so they need the
+    // delete.
     if (op.body.type === 'delete' && takesUnseen(op.body, known.context)) return clamped;
-    // A document that it changes was there, too: without it there is nothing to change.
+    // A document edit with a base also requires the key to exist: without the document there is nothing to edit.
     const overwrote = (isRegister(op) || op.body.type === 'document') && base !== null && baseDeleted !== true;
     if (op.body.type === 'delete' || overwrote) return null;
     return stampAfter(known.collected, 0, clamped.replica);
   }
   const currentStamp = valueStamp(current.value);
   if (compareStamps(clamped, currentStamp) > 0) return clamped;
-  // A write that saw the current value comes after it, even if a leader has put their stamps the other way round.
+  // A write that saw the current value must sort after it, even if a leader has reversed the order of their timestamps.
   const sawCurrent =
     base !== null && (equalStamps(base, currentStamp) || (current.given !== null && equalStamps(base, current.given)));
   return sawCurrent || replacesRegister(op, current.value) ? stampAfter(currentStamp, 0, clamped.replica) : clamped;
 }
 
 /**
- * What an effect in another region's log comes to where deletes may be forgotten that did not wait for it. null: nothing.
+ * Returns the operation to apply for an effect from another region's log, or null for none. Tombstones may have been
+ * collected before the effect arrives:
  *
- * - r2 wrote y over r3's x, and r1 deleted y and forgot that before x came: x takes away what it replaced, and no more.
- * - r3 removed an element of a set that r1 has deleted and forgotten: that makes no key.
+ * - r2 overwrote r3's x with y, and r1 deleted y and collected the tombstone before x arrived. Then x only removes the
+ *   write that it replaced.
+ * - r3 removed an element from a set that r1 has deleted and collected. The removal does not recreate the key.
  */
 export function lateEffect(
   { key, op }: Effect,
@@ -70,8 +77,8 @@ export function lateEffect(
 }
 
 /**
- * Of a write that was taken away before it came: what it takes away itself, where somebody has that or may be given it. null:
- * nothing.
+ * Handles a write that was removed before it arrived. Returns a delete of the writes that it removes in turn, if this
+ * region has them or a region may still receive them. Returns null if nothing remains to do.
  */
 export function leftHere(
   op: Operation,
@@ -82,15 +89,16 @@ export function leftHere(
   const isUnseen = takesUnseen(left.body, known.context);
   if (current === null) return isUnseen ? left : null;
   if (!isRegister(left) || replacesRegister(left, current.value)) return left;
-  // A register that came after it is no conflict: it replaced this one, or what did.
+  // A register with a later timestamp is not a conflict: it replaced this write, directly or indirectly.
   const register = current.value.parts.find(({ type }) => type === 'register');
   const isLater = register?.type !== 'register' || compareStamps(left.stamp, register.stamp) > 0;
   return isUnseen && isLater ? left : null;
 }
 
 /**
- * What other regions have to hear of a late write that took effect here. Where it met no value, and left none, only what it takes
- * away, of others still unseen: they may have forgotten the delete that beat it. null: nothing.
+ * Returns the operation to replicate to other regions for a late write that took effect here, or null for none. If the
+ * key had no value before or after the write, only its removal of unseen writes is replicated, because other regions
+ * may have collected the tombstone that beat it.
  */
 export function effectOf(
   op: Operation,

@@ -3,21 +3,27 @@ import { partView, stampToText, type Stamp, type Value } from '@skerry/crdt';
 import type { ConflictEntry } from '@skerry/api';
 import { record, wide, text, stamp, optional, region, keyValue, encoded, decoded } from '../record.ts';
 
-/** A merge that discarded something (docs/concepts.md): what lost, to what, and when. */
+/**
+ * A record of the conflict ledger (docs/concepts.md): the value that a merge discarded, the winning value, and the
+ * time.
+ */
 export interface ConflictRecord {
   readonly key: string;
   readonly reason: ConflictEntry['reason'];
-  /** One part, the loser. */
+  /** The discarded value, which has exactly one part. */
   readonly loser: Value;
   readonly loserStamp: Stamp;
   readonly loserRegion: RegionId | null;
-  /** One part, what stands instead; null: nothing does, or a document, which is not kept twice. */
+  /**
+   * The winning value, which has exactly one part. Null if there is none, or if it is a document, which is not stored
+   * twice.
+   */
   readonly winner: Value | null;
   readonly winnerStamp: Stamp;
   readonly winnerRegion: RegionId | null;
-  /** The leader's wall clock, for people. */
+  /** The leader's wall-clock time, for display. */
   readonly timeMs: number;
-  /** Cluster time, by which the record ages: a wall clock that was wrong must not empty the ledger. */
+  /** The cluster time, which decides when the record expires, so that a wrong wall clock cannot empty the ledger. */
   readonly clusterMs: number;
 }
 
@@ -58,7 +64,7 @@ export function conflictKey(bytes: Uint8Array): string {
   return new ByteReader(bytes).skip(13).text();
 }
 
-/** `number` is the record's in its partition. */
+/** Converts a record to its API form. `number` is the record's sequence number within its partition. */
 export function conflictEntry(conflict: ConflictRecord, partition: number, number: number): ConflictEntry {
   const view = (value: Value | null): ConflictEntry['loser'] => {
     const part = value?.parts[0];

@@ -12,14 +12,14 @@ import type { ConflictReason } from '@skerry/api';
 import type { MachineParts } from '../machine-parts.ts';
 import { encodeConflict, type ConflictRecord } from './ledger.ts';
 
-/** A conflict for the metrics: the ledger has the rest. */
+/** The fields of a conflict that label its metric. The ledger has the details. */
 export interface ConflictCount {
   readonly reason: ConflictReason;
   readonly loserRegion: RegionId | null;
   readonly winnerRegion: RegionId | null;
 }
 
-/** Writes the conflict ledger of one partition: whatever loses is kept there (I12). */
+/** Writes the conflict ledger of one partition, which records every value that loses a merge (I12). */
 export class Losers {
   readonly #parts: MachineParts;
   #wallMs = 0;
@@ -30,7 +30,7 @@ export class Losers {
     this.#parts = parts;
   }
 
-  /** `wallMs`: the time of the batch. */
+  /** Starts a batch. `wallMs` is the batch's wall-clock time. */
   begin(wallMs: number): void {
     this.#wallMs = wallMs;
     this.#counts = [];
@@ -40,7 +40,10 @@ export class Losers {
     return this.#counts;
   }
 
-  /** What a merge took from sight. `own`: `op` came in; else a state did. */
+  /**
+   * Records the values that a merge discarded. `own` is true if the merge applied the operation `op`, and false if it
+   * merged a state from anti-entropy.
+   */
   record(
     discarded: readonly Discarded[],
     { key, value, region, own, op }: { key: string; value: Value; region: RegionId; own: boolean; op?: Operation },
@@ -65,7 +68,7 @@ export class Losers {
     }
   }
 
-  /** The dots of registers tell; of other types only the side that came in is known. */
+  /** A register's dot identifies its region. For other types, only the region of the incoming write is known. */
   #regionsOf(
     loser: Discarded['loser'],
     winner: Discarded['loser'] | null | undefined,
@@ -78,7 +81,7 @@ export class Losers {
     return { loserRegion: of(loser), winnerRegion: of(winner) ?? region };
   }
 
-  /** A write that takes no effect at all. */
+  /** Records a write that has no effect at all. */
   write(
     op: Operation,
     { key, reason, winnerStamp }: { key: string; reason: ConflictReason; winnerStamp: Stamp },
@@ -112,7 +115,7 @@ export function isAmong(op: Operation, discarded: readonly Discarded[]): boolean
   );
 }
 
-/** True if the loser is what this very operation wrote. */
+/** True if `op` wrote the losing value. */
 function isOwn(loser: Discarded['loser'], op: Operation): boolean {
   if (loser.type === 'register') return equalDots(loser.dot, op.dot);
   return loser.type === 'document' && [...loser.writes.entries.values()].some(({ dot }) => equalDots(dot, op.dot));

@@ -12,7 +12,9 @@ export function isRegister({ body }: Operation): boolean {
   );
 }
 
-/** It writes or deletes a register, be it with what else stands under the key. */
+/**
+ * True if the operation writes or deletes a register, including a delete that also removes other types under the key.
+ */
 export function concernsRegister({ body }: Operation): boolean {
   return body.type === 'register' || (body.type === 'delete' && body.parts.some(({ type }) => type === 'register'));
 }
@@ -24,15 +26,15 @@ export function replacesRegister({ body }: Operation, current: Value): boolean {
   return part?.type === 'register' && part.replaces !== null && equalDots(part.replaces, register.dot);
 }
 
-/** A merge that changes nothing hands back the parts it was given, where it can tell. */
+/** Compares parts by identity. A merge that detects no change returns the same part objects that it received. */
 export function sameParts(a: Value, b: Value): boolean {
   for (let i = 0; i < a.parts.length; i++) if (a.parts[i] !== b.parts[i]) return false;
   return a.parts.length === b.parts.length;
 }
 
-/** The register is the same write, so it hangs on the same lease. */
+/** True if both values show the register of the same write, which therefore stays attached to the same lease. */
 export function sameRegister(a: Value | null, b: Value): boolean {
-  // Where there is one, it is the first part.
+  // A register is always the first part of a value.
   const mine = a?.parts[0];
   const theirs = b.parts[0];
   return (

@@ -17,10 +17,13 @@ import { describe, expect, it } from 'vitest';
 import { TakenAway, takesUnseen } from './taken-away.ts';
 
 const bytes = utf8Encode('a');
-/** Not the first of its replica, or a counter would have it in its sum at once. */
+/** Avoids the replica's first sequence number, which a counter would immediately fold into its sum. */
 const dotOf = (write: number): Dot => ({ replica: replicaId(write), sequence: 10 * write });
 
-/** What the last of these writes takes away, each by a writer who saw the ones before; as numbers of writes. */
+/**
+ * Applies the requests in order, each with knowledge of the earlier ones. Returns the numbers of the writes that the
+ * last request removes.
+ */
 function takenByLast(requests: readonly WriteRequest[], prepare = (state: Value): Value => state): number[] {
   let state: Value | null = null;
   let taken: readonly Dot[] = [];
@@ -157,7 +160,7 @@ describe('increments of which a delete names the sum', () => {
     reader.end();
     expect(decoded.toText()).toBe(merged.toText());
     expect(merged.toText()).toBe('a=000000000007:1-4 b=000000000007:1-4');
-    // The copy does not go on with what it was made of.
+    // Later changes to the clone do not affect the original.
     expect(a.toText()).toBe('b=000000000007:1-4');
   });
 
@@ -170,7 +173,8 @@ describe('increments of which a delete names the sum', () => {
   });
 
   it('are taken away once by whoever hears of the delete later, though others have come since and were summed up', () => {
-    // 1 came, 2 and 4 come as what is left of them, 5 as it is; then all that is known is summed up.
+    // Increment 1 has arrived. Increments 2 and 4 arrive as their remainders, and 5 unchanged. Then the counter is
+    // compacted.
     const left = [2, 4].map((sequence) => leftOf(increment(sequence)) as Operation);
     const later = CausalContext.empty();
     later.addRange(replica, 1, 5);

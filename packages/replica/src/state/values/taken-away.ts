@@ -3,13 +3,15 @@ import { CausalContext, takenAway, type IncrementSum, type Operation, type Opera
 import type { Field } from '../record.ts';
 
 /**
- * Effects that writes of this state have taken away, and that it has not seen: if they come as an offer, it is when the tombstone
- * may be forgotten (I11). Nearly always dots. A counter sums up its increments, and which dots a sum is made of is not known any
- * more: of those stands here that all increments of a key and a replica's generation up to a sequence are gone.
+ * Tracks writes that were removed (overwritten or deleted) before they arrived in this partition. Such a write may
+ * arrive in an `offer` after the tombstone has been collected, and must not restore the key (I11).
+ *
+ * Most writes are tracked by dot. A counter folds its increments into sums and forgets their dots. For those, this
+ * class records that all increments of one key, writer and generation up to a sequence number are removed.
  */
 export class TakenAway {
   readonly #dots: CausalContext;
-  /** By key, then by replica and generation. */
+  /** Removed counter increments by key, then by writer and generation. */
   readonly #sums: Map<string, Map<string, IncrementSum>>;
 
   private constructor(dots: CausalContext, sums: Map<string, Map<string, IncrementSum>>) {
@@ -21,7 +23,9 @@ export class TakenAway {
     return new TakenAway(CausalContext.empty(), new Map());
   }
 
-  /** A write of `key` takes effect. What it takes away and `context` holds has been here: it comes no more. */
+  /**
+   * Records the writes that an applied write of `key` removes. Skips those in `context`, which have already arrived.
+   */
   note(key: string, body: OperationBody, context: CausalContext): void {
     if (body.type === 'register' && (body.replaces === null || context.has(body.replaces))) return;
     const { dots, sums = [] } = takenAway(body);
@@ -29,7 +33,7 @@ export class TakenAway {
     for (const sum of sums) if (!isSeen(sum, context)) this.#addSum(key, sum);
   }
 
-  /** The write comes after one that took it away. The caller knows that it has not been here. */
+  /** True if an earlier operation removed this write. The caller must know that the write has not been applied here. */
   has(key: string, { dot, body }: Operation): boolean {
     if (this.#dots.has(dot)) return true;
     if (body.type !== 'counter' || body.action !== 'add') return false;
@@ -37,12 +41,14 @@ export class TakenAway {
     return (sum?.upTo ?? 0) >= dot.sequence;
   }
 
-  /** The highest sequence of this writer that a write has named as gone; 0 if none has. */
+  /** The highest removed sequence number of this writer, or 0 if there is none. */
   lastOf(writer: ReplicaId): number {
     return this.#dots.lastOf(writer);
   }
 
-  /** `context` with the writes that are gone before they came, as far as they concern a key. */
+  /**
+   * Returns a function that gives, for a key, the union of `context` and the removed writes that can affect that key.
+   */
   seenWith(context: CausalContext): (key: string) => CausalContext {
     const seen = context.clone();
     seen.merge(this.#dots);
@@ -55,7 +61,7 @@ export class TakenAway {
     };
   }
 
-  /** Without what `context` holds. */
+  /** Returns a copy without the writes in `context`. */
   without(context: CausalContext): TakenAway {
     const sums = Array.from(this.#sums, ([key, ofKey]) => {
       const left = Array.from(ofKey).filter(([, sum]) => !isSeen(sum, context));
@@ -75,7 +81,7 @@ export class TakenAway {
     return copy;
   }
 
-  /** The dots, then `key=replica:generation-upTo`, in order. */
+  /** Formats the dots, followed by `key=replica:generation-upTo` for each key in order. */
   toText(): string {
     const textOf = ({ replica, generation, upTo }: IncrementSum): string =>
       `${replica.toString(16).padStart(12, '0')}:${generation}-${upTo}`;
@@ -83,7 +89,7 @@ export class TakenAway {
     return [...(this.#dots.isEmpty ? [] : [this.#dots.toText()]), ...sums].join(' ');
   }
 
-  /** One encoding for equal contents. */
+  /** The encoding is canonical: equal contents produce equal bytes. */
   encode(writer: ByteWriter): void {
     this.#dots.encode(writer);
     writer.varint(this.#sums.size);
@@ -126,7 +132,10 @@ export const takenAwayLayout: Field<TakenAway> = {
   read: (r) => TakenAway.decode(r),
 };
 
-/** True if a write takes something away that `context` does not hold: whoever has that must hear of it. */
+/**
+ * True if the write removes another write that is not in `context`. Regions that have the removed write need to receive
+ * the removal.
+ */
 export function takesUnseen(body: OperationBody, context: CausalContext): boolean {
   const { dots, sums = [] } = takenAway(body);
   return dots.some((dot) => !context.has(dot)) || sums.some((sum) => !isSeen(sum, context));

@@ -18,7 +18,7 @@ class Deleted {
   tombstones: Tombstones = new Tombstones(keys, this.#store, this.records);
   #number = 0;
 
-  /** One that came by state exchange, `wallMs` after the start. */
+  /** Adds a tombstone that arrived through anti-entropy, `wallMs` after the start. */
   exchanged(key: string, wallMs: number, positions: Positions): void {
     const replica = replicaId(9);
     const number = ++this.#number;
@@ -37,7 +37,7 @@ class Deleted {
     this.tombstones.addExchanged(key, value, { positions, number, clusterMs: wallMs });
   }
 
-  /** One that entry `sequence` of `origin` made. */
+  /** Adds a tombstone that entry `sequence` of the log `origin` created. */
   add(
     key: string,
     value: Value,
@@ -47,7 +47,7 @@ class Deleted {
     this.tombstones.add(key, value, { ...at, clusterMs: 0, positions: () => positions ?? new Map() });
   }
 
-  /** As after a restart: from the storage alone. */
+  /** Rebuilds the index from storage, as a restart does. */
   reopen(): void {
     this.tombstones = new Tombstones(keys, this.#store, this.records);
   }
@@ -69,12 +69,12 @@ describe('tombstones that came by state exchange', () => {
     const all = ['waits-1', 'waits-2', 'waits-3', 'due-1', 'waits-4', 'due-2', 'young'];
     expect(deleted.tombstones.isAnyDue(stable, 3)).toBe(false);
     expect(deleted.tombstones.isAnyDue(stable, 10)).toBe(true);
-    // Ones that wait do not count.
+    // Tombstones that are not stable yet do not count toward the limit.
     expect(deleted.tombstones.collect(stable, { untilMs: 10, limit: 2 }, () => {})).toMatchObject({ wallMs: 6 });
     expect(deleted.left(...all)).toEqual(['waits-1', 'waits-2', 'waits-3', 'waits-4', 'young']);
     expect(deleted.tombstones.isAnyDue(stable, 10)).toBe(false);
     expect(deleted.tombstones.collect(stable, { untilMs: 10, limit: 2 }, () => {})).toBeNull();
-    // More comes after that, and what was waited for.
+    // Another tombstone arrives, and the awaited position becomes stable.
     deleted.exchanged('due-3', 21, new Map());
     const later = new Map([...stable, [waitedFor, 1] as const]);
     expect(deleted.tombstones.isAnyDue(later, 10)).toBe(true);

@@ -7,27 +7,34 @@ import type { KeyRecord } from './key-record.ts';
 import type { KeyRecords } from './key-records.ts';
 import { positionsLayout, type Positions } from '../regions/region-record.ts';
 
-/** Marks tombstones that came by state exchange: a vector of positions stands in their record. */
+/**
+ * The pseudo-origin of tombstones that arrived through anti-entropy. Their records hold the log positions that they
+ * wait for.
+ */
 const exchanged = replicaId(0);
 
-/** Tombstones that came by state exchange one after the other, and wait for the same positions. */
+/** Consecutive tombstones from anti-entropy that wait for the same positions. */
 interface Run {
-  /** Their numbers. */
+  /** The numbers of the first and last tombstone. */
   first: number;
   last: number;
   readonly positions: Positions;
 }
 
 /**
- * Tombstones by the log entry that made them. One goes when that entry is stable: every region has applied it, and this
- * region has applied everything that they had written before they did, so that nothing older than the delete can still
- * arrive (causal stability, Baquero, Almeida and Shoker 2014). Only regions on the list are waited for.
+ * Indexes tombstones by the region-log entry that created them, for garbage collection. A tombstone is collected when
+ * that entry is stable: every region has applied it, and this region has applied everything that those regions wrote
+ * before then. No write older than the delete can arrive after that (causal stability; Baquero, Almeida and Shoker
+ * 2014). Only regions in the region list are awaited.
  */
 export class Tombstones {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #records: KeyRecords;
-  /** Of all that came by state exchange, in order: a few for each exchange, however many tombstones that brought. null: not read yet. */
+  /**
+   * All runs in order, or null until they are read from storage. One anti-entropy session adds only a few runs, however
+   * many tombstones it brings.
+   */
   #runs: Run[] | null = null;
 
   constructor(keys: StateKeys, store: StagedStore, records: KeyRecords) {
@@ -37,8 +44,9 @@ export class Tombstones {
   }
 
   /**
-   * `value` has become a tombstone by entry `sequence` of `origin`, or stayed one. What other entries took away of a set, say, it
-   * does not name, so then it waits for `positions`, too: for all that was applied here before (a register has its last delete alone).
+   * Indexes `value`, which is a tombstone after entry `sequence` of `origin`. For a type such as a set, that entry does
+   * not list what earlier entries removed. The tombstone therefore also waits for `positions`, which cover everything
+   * applied here so far. A register depends only on its last delete.
    */
   add(
     key: string,
@@ -55,7 +63,10 @@ export class Tombstones {
     this.#store.defer(this.#keys.tombstone(at.origin, at.sequence, key), record);
   }
 
-  /** It came by state exchange with a region that had applied `positions`. `number` makes the record unique. */
+  /**
+   * Indexes a tombstone that arrived through anti-entropy from a region that had applied `positions`. `number` makes
+   * the record unique.
+   */
   addExchanged(
     key: string,
     value: Value,
@@ -67,8 +78,8 @@ export class Tombstones {
   }
 
   /**
-   * Drops the tombstones that are stable and older than `untilMs`, looking at no more than `limit` records per origin, and hands
-   * each to `dropped`. The result is the highest stamp among them; null: none went.
+   * Deletes the tombstones that are stable and older than `untilMs`, and passes each to `dropped`. Examines at most
+   * `limit` records per origin. Returns the highest timestamp among the deleted tombstones, or null if there were none.
    */
   collect(
     stable: Positions,
@@ -81,7 +92,7 @@ export class Tombstones {
       const range = { from, to, limit: run === null ? limit : exchangedLeft };
       for (const { key: indexKey, value: record } of range.limit === 0 ? [] : [...this.#store.scan(range)]) {
         const tombstone = decoded(recordLayout, record);
-        // Those that come after it wait for as much.
+        // The later records in this range wait at least as long.
         if (!isDue(tombstone, stable, untilMs)) break;
         this.#store.deferDelete(indexKey);
         if (run !== null) {
@@ -99,7 +110,7 @@ export class Tombstones {
     return highest;
   }
 
-  /** Logs that those wait for which came by state exchange. */
+  /** The origins of the logs that tombstones from anti-entropy are waiting for. */
   awaited(): readonly ReplicaId[] {
     return this.#exchangedRuns().flatMap(({ positions }) => [...positions.keys()]);
   }
@@ -112,7 +123,10 @@ export class Tombstones {
     return false;
   }
 
-  /** Where the records are that are stable, the oldest of each first. Those that wait, be they many, are not looked at. */
+  /**
+   * Yields the storage ranges of stable records, each ordered from oldest to newest. Records that still wait are never
+   * scanned.
+   */
   *#ranges(stable: Positions): Generator<{ readonly from: string; readonly to: string; readonly run: Run | null }> {
     const { tombstone } = this.#keys;
     for (const run of this.#exchangedRuns()) {
@@ -135,8 +149,8 @@ export class Tombstones {
   }
 
   /**
-   * The tombstone, unless the key was written or deleted again since: by a delete with an earlier stamp, too, which took away what
-   * others may still have.
+   * Deletes and returns the tombstone, unless the key has since been written or deleted again. The checksum detects a
+   * second delete with an earlier timestamp, which may have removed writes that other regions still have.
    */
   #drop(key: string, { stamp, sum }: TombstoneRecord): KeyRecord | null {
     const record = this.#records.read(key);
@@ -151,9 +165,9 @@ export class Tombstones {
 interface TombstoneRecord {
   readonly clusterMs: number;
   readonly stamp: Stamp;
-  /** Of the value. */
+  /** The CRC-32 of the encoded value. */
   readonly sum: number;
-  /** Waits for these. */
+  /** The log positions that must be stable before the tombstone is collected. */
   readonly positions: Positions;
 }
 
@@ -169,15 +183,16 @@ function encodeRecord(value: Value, clusterMs: number, positions: Positions): Ui
 }
 
 /**
- * Of a record that an entry made. A log that is not known any more was known when it was made: this region was re-seeded since, by
- * one that has nothing of that log, and what it took away here is gone with the state.
+ * True if the record is old enough and its positions are stable. A log that is missing from `stable` counts as stable:
+ * this region has since been re-seeded by a region without that log, so the log's removals were discarded with the old
+ * state.
  */
 function isDue({ clusterMs, positions }: TombstoneRecord, stable: Positions, untilMs: number): boolean {
   if (clusterMs > untilMs) return false;
   return Array.from(positions).every(([origin, sequence]) => (stable.get(origin) ?? sequence) >= sequence);
 }
 
-/** Of each log the later position. */
+/** Returns the higher position for each log. */
 export function laterPositions(a: Positions, b: Positions): Map<ReplicaId, number> {
   const later = new Map(a);
   for (const [origin, sequence] of b) later.set(origin, Math.max(sequence, later.get(origin) ?? 0));
@@ -192,7 +207,10 @@ function sumOf(value: Value): number {
   return crc32(encoded(keyValue, value));
 }
 
-/** Of an index key of an exchanged tombstone; `from` is one without a key of a value. */
+/**
+ * Extracts the number from the index key of a tombstone from anti-entropy. `from` is an index key with an empty user
+ * key.
+ */
 function numberOf(indexKey: string, from: string): number {
   return Number.parseInt(indexKey.slice(from.length - 13, from.length - 1), 16);
 }

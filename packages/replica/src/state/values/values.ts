@@ -60,15 +60,15 @@ export type WriteResult =
   | { readonly kind: 'applied'; readonly stamp: Stamp }
   | { readonly error: 'WRONG_TYPE' | 'LIMIT_EXCEEDED' };
 
-/** How an operation comes to be applied. */
+/** The context in which an operation is applied. */
 interface Circumstances {
   readonly current: KeyRecord | null;
-  /** A lease to attach, or the exact holding. Without either, the key keeps only a session. */
+  /** A lease to attach, or the exact lease and lock index. Without either, the key stays attached only to a session. */
   readonly lease?: string | Holding | null;
-  /** The region that made it, and its place in that region's log. Default: this region, and the command at hand. */
+  /** The region that made the write, and its log position. Defaults to this region and the current command. */
   readonly region?: RegionId;
   readonly at?: Place;
-  /** The stamp that its writer gave it, if that was another. */
+  /** The timestamp that the writer assigned, if it differs from the operation's. */
   readonly given?: Stamp;
   /** A lease will delete the value. */
   readonly isLeased?: boolean;
@@ -79,9 +79,8 @@ interface ValuesParts extends MachineParts {
 }
 
 /**
- * The values of one partition, and everything that changing one entails: the ledger, the digests, the feed, the region
- * log, tombstones, leases. Three ways lead in: a write of this region, an entry of another region's log, and a state that
- * was exchanged (`exchanged.ts`).
+ * The values of one partition. Every change also updates the conflict ledger, digests, feed, region log, tombstones and
+ * leases. Changes come from local writes, other regions' logs and anti-entropy (`exchanged.ts`).
  */
 export class Values {
   readonly log: RegionLog;
@@ -100,7 +99,7 @@ export class Values {
   /** Counts the writes of keys under the reserved prefix. It is not stored, and serves to skip scans of them. */
   reservedWrites = 0;
   readonly own: OwnLog;
-  /** Those of the reading. */
+  /** The value limits of the current batch. */
   #limits: typeof defaultLimits = defaultLimits;
 
   constructor(parts: ValuesParts) {
@@ -136,7 +135,7 @@ export class Values {
     this.history.begin(reading.wallMs, this.#parts.header.clusterMs);
   }
 
-  /** One command is done: what it came to is one entry of the region log. */
+  /** Ends a command. Its effects become one entry of the region log. */
   endCommand(): void {
     this.own.endCommand(this.history.note);
     this.history.endRevision();
@@ -151,12 +150,12 @@ export class Values {
     return { changes, conflicts: this.losers.counts, stampsAhead: this.#stampsAhead };
   }
 
-  /** A register may hold `value`, by the limit that came with the batch. */
+  /** True if `value` is within the batch's size limit for a register. */
   hasRoomFor(value: Uint8Array): boolean {
     return value.length <= this.#reading.valueBytesMax;
   }
 
-  /** The key has less than the write would take. */
+  /** True if the value refuses the update, as a bounded counter does when too little is left to take. */
   declines(key: string, request: UpdateRequest): boolean {
     const value = this.read(key)?.value ?? null;
     const type = valueType(value);
@@ -166,12 +165,12 @@ export class Values {
     );
   }
 
-  /** What follows in the batch was proposed by this leader, or has such a mark. */
+  /** Sets the writer ID for later timestamps, so that a command that waited keeps its proposing leader's ID. */
   speakAs(replica: ReplicaId): void {
     this.#reading = { ...this.#reading, replica };
   }
 
-  /** Above every stamp of the partition. */
+  /** Returns a timestamp above every timestamp in the partition. */
   nextStamp(): Stamp {
     const { header } = this.#parts;
     const stamp = stampAfter(header.clock, this.#reading.wallMs, this.#reading.replica);
@@ -179,8 +178,9 @@ export class Values {
   }
 
   /**
-   * A consistent write: its stamp is above every stamp of the partition, so above the committed one. `promised`: the one that it was told
-   * to have, while nobody in this region could write the key. It is too late if another region did; and no limit holds any more.
+   * Applies a consistent write, with a timestamp above every timestamp in the partition. `promised` is a timestamp that
+   * was fixed for the write while the key was locked in this region. It is used unless another region has since written
+   * a later value. The value size limit does not apply to such a write.
    */
   write(
     key: string,
@@ -226,18 +226,19 @@ export class Values {
     return name !== null && isFinalized(header.clusterVersion) && !leases.releases(name);
   }
 
-  /** A promotion: the final stamp, the merge, and what the receipt says of it. Its dot is new. */
+  /** Promotes a pending write whose dot is new: assigns its final timestamp, merges it and returns its receipt. */
   promote(write: Promotion): ReceiptRecord {
     const given = this.#clamp(write.op.stamp);
     const { key, op } = write;
-    // Of a register that is there, stamps decide, and whether the write saw it.
+    // If the key has a record, a register write is decided by timestamps and by whether it saw that record.
     const isTaken = this.#parts.header.takenAway.has(key, op) && !(isRegister(op) && this.read(key) !== null);
     return isTaken ? this.#takeTaken(write, given) : this.takeLate(write, given, finalStamp);
   }
 
   /**
-   * n1 holds a set of k, and n2, which knows it, a delete of k. The delete is promoted first, and its tombstone is forgotten. Then the set
-   * comes: it is settled and told of, and k stays away (I11).
+   * Promotes a write that was removed before it arrived. For example, n1 holds a pending set of k, and n2 holds a
+   * delete that saw the set. The delete is promoted first, and its tombstone is collected. When the set arrives, it is
+   * settled and reported, but k stays deleted (I11).
    */
   #takeTaken(write: Promotion, given: Stamp): ReceiptRecord {
     const { header } = this.#parts;
@@ -255,7 +256,7 @@ export class Values {
     return { state: 'superseded', stamp: current === null ? null : winnerStamp, reason: null };
   }
 
-  /** `given`: the stamp that it comes with. */
+  /** Merges a pending write. `given` is its clamped timestamp, and `stampOf` chooses the final one. */
   takeLate(late: Promotion, given: Stamp, stampOf: typeof finalStamp): ReceiptRecord {
     const { header, region } = this.#parts;
     const { key } = late;
@@ -279,21 +280,22 @@ export class Values {
     }
     const op = { dot, stamp, body: confirmOperation(write.op, current?.value ?? null).body };
     const { value, changed, discarded } = this.#apply(key, op, { current, given: write.op.stamp });
-    // What lost here changes nothing anywhere, and may meet no tombstone any more elsewhere.
+    // A write that lost here is not replicated: other regions may have collected the tombstone that beat it.
     const effect = changed ? effectOf(op, { current, value, known: header }) : null;
     if (effect === null) this.own.settle(dot);
     else this.own.add(key, effect);
     const lost = discarded.length > 0 && isAmong(op, discarded);
-    // Its own successor was promoted first and had seen it: no conflict, but its receipt says superseded, so it is kept.
+    // A successor that saw this write was promoted first. That is no conflict, but `superseded` needs a record.
     if (!changed && !lost) this.losers.write(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
     if (lost || !changed) return { state: 'superseded', stamp: valueStamp(value), reason: null };
     return { state: isRegister(op) ? 'promoted' : 'merged', stamp: valueStamp(value), reason: null };
   }
 
   /**
-   * `write` is a second copy of one that was promoted as `first`. If a write that observed this copy has been applied already,
-   * it was meant to replace that one too, but could not name it: so the copy takes effect, as what replaces `first` and is
-   * replaced itself. False: nobody has seen it, or `first` is gone. Its dot is then not settled yet.
+   * Handles a duplicate of a write that was promoted with the dot `first`. An applied write that observed the duplicate
+   * was meant to replace `first` too, but did not know that dot. The duplicate is then applied as a write that replaces
+   * `first` and is itself already replaced. Returns false, without settling the dot, if no write observed the duplicate
+   * or `first` has been removed.
    */
   replaceFirst({ key, op }: Promotion, first: Dot): boolean {
     const current = this.read(key);
@@ -313,19 +315,19 @@ export class Values {
     this.losers.write(write.op, { key: write.key, reason: 'rejected', winnerStamp: write.op.stamp });
   }
 
-  /** Another region has written: a type may have this one do something. */
+  /** Makes the follow-up write, if any, that the value's type requires after a write from another region. */
   react(key: string, value: Value): void {
     const request = this.#parts.header.reseeding === null ? reactionTo(value) : null;
     if (request !== null) this.write(key, request, null);
   }
 
-  /** Its dot is settled already; other regions need not know it. */
+  /** Marks a dot as seen without sending an effect to other regions. */
   settle(dot: Operation['dot']): void {
     this.#parts.header.context.add(dot);
     this.own.settle(dot);
   }
 
-  /** One entry of another region's log, in its turn. Answers the dots that it settled. */
+  /** Applies the next entry of another region's log. Returns the dots that it settled. */
   applyRemote(
     entry: RegionEntry,
     at: Place,
@@ -343,7 +345,7 @@ export class Values {
     for (const { key, op } of entry.effects) {
       if (op.stamp.wallMs > this.#reading.clampMs) this.#stampsAhead++;
       if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
-      // It came another way before, and may be deleted and forgotten since.
+      // The write already arrived by another route, and may have been deleted and collected since.
       if ((isEnded || isByNames) && header.context.has(op.dot)) continue;
       const current = this.read(key);
       let left: Operation | null = op;
@@ -373,7 +375,7 @@ export class Values {
     return entry.effects.map(({ key, op }) => ({ dot: op.dot, key }));
   }
 
-  /** The write; of one that was taken away by what came first, and may be forgotten, what is left to do. null: nothing. */
+  /** Returns `op`, or if another write removed it before it arrived, the delete that remains of it (or null). */
   notTaken(op: Operation, { key, current }: { key: string; current: KeyRecord | null }): Operation | null {
     const { header } = this.#parts;
     if (!header.takenAway.has(key, op)) return op;
@@ -382,7 +384,7 @@ export class Values {
     return left;
   }
 
-  /** The key has no record from now on. `stamp`: the version under which watchers hear of that. */
+  /** Deletes the key's record without leaving a tombstone. Watchers see the deletion with the version `stamp`. */
   remove(key: string, current: KeyRecord, stamp: Stamp): void {
     if (current.lease !== null) this.#parts.leases.detach(current.lease, key);
     this.digests.replace(key, current.value, null);
@@ -391,7 +393,7 @@ export class Values {
     this.#changes.push({ key, stamp, typed: false, value: null, before: current.value });
   }
 
-  /** Detaches the key from its session, in a new revision. The value and its version stay, so other regions are not told. */
+  /** Detaches the key from its session, in a new revision. The value is unchanged, so nothing is replicated. */
   release(key: string, current: KeyRecord): void {
     if (current.lease !== null) this.#parts.leases.detach(current.lease, key);
     const revisions = this.history.touch(key, current, this.#parts.region);
@@ -405,8 +407,8 @@ export class Values {
   }
 
   /**
-   * A new log, as of an empty region: the one before was ended by others. Its name differs from that of an earlier one which
-   * followed on the same, and is known to others after all nodes were put back to a backup.
+   * Starts a new, empty region log, because other regions have ended the previous one. The new origin depends on the
+   * cluster time, so that a region restored from a backup does not reuse an origin that other regions already know.
    */
   renameOrigin(outSince: Stamp): void {
     const { header } = this.#parts;
@@ -458,7 +460,7 @@ export class Values {
     this.tombstones.add(key, value, { clusterMs, positions: () => this.own.positions(), ...at });
   }
 
-  /** `region`: where the write was made; null: it comes by state exchange. */
+  /** Stores a record. `region` is the region that made the write, or null if the record comes from anti-entropy. */
   put(key: string, record: KeyRecord, previous: KeyRecord | null, region: RegionId | null = null): void {
     const { leases, header } = this.#parts;
     const before = previous?.lease ?? null;
@@ -475,9 +477,10 @@ export class Values {
   }
 
   /**
-   * Of an ended log: the tombstone that beats this may be gone, as it waited for that region no more; one that is there may
-   * be of an earlier delete of the same log. Whoever took the entry first still had it, so if the write stands there it comes
-   * by state exchange. Its dot stays unseen until then: a context that held it would make a removal of it.
+   * True if a tombstone that beats this write from an ended log may have been collected, because collection no longer
+   * waited for that region. An existing tombstone may belong to an earlier delete in the same log. The region that
+   * applied the entry first still had the tombstone, so a write that survived there arrives through anti-entropy. Until
+   * then its dot must stay out of the causal context, or the merge would treat the write as removed.
    */
   #mayBeDeleted({ body, stamp }: Operation): boolean {
     return body.type !== 'delete' && compareStamps(stamp, this.#parts.header.collected) <= 0;

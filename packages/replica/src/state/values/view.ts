@@ -1,13 +1,15 @@
 import { partView, registerFlags, visiblePart, type Value } from '@skerry/crdt';
 import type { ValueView } from '@skerry/api';
 
-/** A value as its type shows it; null if there is no such key. */
+/** Returns the client's view of a value, or null if the key does not exist. */
 export function viewOf(value: Value | null): ValueView | null {
   const part = value === null ? null : visiblePart(value);
   return part === null ? null : partView(part);
 }
 
-/** Registers are told by their bytes, everything else by its view: how lists and watches carry values. */
+/**
+ * Converts a view to the fields that lists and watches carry: `value` for a register, and `view` for any other type.
+ */
 export function split(view: ValueView): { readonly value: Uint8Array | null; readonly view?: ValueView } {
   return view.type === 'register' ? { value: view.value } : { value: null, view };
 }
