@@ -26,7 +26,7 @@ function viewOf(state: Value | null): View | null {
 
 const total = (state: Value | null): number => Number(viewOf(state)?.total ?? 0);
 
-/** What users added and took, one by one: the second opinion. */
+/** The reference model: the amounts that users added, minus the amounts that they took. */
 function balance(history: readonly HistoryEntry[]): number {
   return history.reduce((sum, { request, operation: { body } }) => {
     if (request.type !== 'boundedCounter' || body.type !== 'boundedCounter' || body.usedAt !== null) return sum;
@@ -53,7 +53,7 @@ describe('a bounded counter', () => {
     );
   });
 
-  /** A region's writes of a key, one after the other. */
+  /** One region's copy of the counter, which the region writes sequentially. */
   class Region {
     state: Value | null = null;
     readonly #replica: number;
@@ -65,7 +65,7 @@ describe('a bounded counter', () => {
       this.#replica = replica;
     }
 
-    /** False: refused. */
+    /** Returns false if the write is refused. */
     write(request: PlannedRequest): boolean {
       const identity = {
         dot: { replica: replicaId(this.#replica), sequence: this.#sequence + 1 },
@@ -81,7 +81,7 @@ describe('a bounded counter', () => {
       return !isDeclined;
     }
 
-    /** Hears all that the other one has, and does what a region does then. */
+    /** Merges the other region's state, and then reacts to it as a real region does. */
     hear(other: Region): void {
       this.#nowMs = Math.max(this.#nowMs, other.#nowMs);
       if (other.state === null) return;
@@ -94,7 +94,7 @@ describe('a bounded counter', () => {
     }
   }
 
-  /** Until nothing moves any more. */
+  /** Exchanges states between the regions for enough rounds to finish all transfers. */
   function talk(...regions: readonly Region[]): void {
     for (let round = 0; round < 6; round++)
       for (const one of regions) for (const other of regions) if (one !== other) one.hear(other);
@@ -123,7 +123,7 @@ describe('a bounded counter', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
     talk(r1, r2, r3);
-    // r3 has some of it, and is cut off.
+    // r3 holds part of the total, and is partitioned from the other regions.
     const wanted = 30 - r3.left;
     for (let attempt = 0; attempt < 3; attempt++) {
       r2.write(bounded('gather', wanted));
@@ -136,7 +136,7 @@ describe('a bounded counter', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
     talk(r1, r2, r3);
-    // r3 is cut off, and the user of r1 gives up.
+    // r3 is partitioned from the other regions, and r1's user eventually stops retrying.
     for (let attempt = 0; attempt < 4; attempt++) {
       r1.write(bounded('take', 28));
       talk(r1, r2);
@@ -152,7 +152,7 @@ describe('a bounded counter', () => {
     r1.write(bounded('add', 100));
     r2.hear(r1);
     r1.write({ type: 'delete' });
-    // r2 opens its account without having heard of the delete.
+    // r2 opens its account before it has received the delete.
     talk(r1, r2);
     expect([total(r1.state), total(r2.state)]).toEqual([0, 0]);
     r2.write(bounded('add', 7));
@@ -175,7 +175,7 @@ describe('a bounded counter', () => {
     r1.write(bounded('add', 100));
     r2.hear(r1);
     r1.hear(r2);
-    // On its way to r2 are some, which r2 does not have yet.
+    // A transfer to r2 is in transit.
     const { left } = r1;
     r2.write({ type: 'delete' });
     r1.write(bounded('take', 1));

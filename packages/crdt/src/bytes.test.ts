@@ -17,7 +17,10 @@ import { operationBytes, valueBytes } from './testing/cluster.ts';
 
 const text = (value: string): Uint8Array => utf8Encode(value);
 
-/** Writes of one key each, by two replicas in turn. A function is given what its writer sees. */
+/**
+ * Each list has the writes to one key, which two replicas make alternately. A function receives the value that its
+ * writer sees.
+ */
 const stories: Readonly<Record<string, readonly (WriteRequest | ((seen: Value | null) => WriteRequest))[]>> = {
   register: [
     { type: 'register', value: text('a') },
@@ -81,7 +84,10 @@ const stories: Readonly<Record<string, readonly (WriteRequest | ((seen: Value | 
   ],
 };
 
-/** What stands in logs and on disks must be read by later versions, and between regions by the previous one. */
+/**
+ * Later versions must read existing logs and data directories, and the previous version must read the messages between
+ * regions.
+ */
 it('writes and values have the bytes that they always had', async () => {
   const lines: string[] = [];
   for (const [name, requests] of Object.entries(stories)) {

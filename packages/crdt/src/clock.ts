@@ -3,14 +3,14 @@ import { stampAfter, stampMax, stampZero, type Stamp } from './stamp.ts';
 
 /**
  * A hybrid logical clock (Kulkarni, Demirbas et al. 2014). It never reads a wall clock: `nowMs` is an argument.
- *
- * The owner's duties: make `last` durable with the write that it stamps and restore it, so that a restart with the
- * clock set back reuses no stamp; and clamp a foreign stamp before it is observed, so that one clock in the future
- * does not drag every other one along.
+ * The caller must:
+ * - persist `last` with each write and restore it, so that no timestamp is reused after a restart with the clock set
+ *   back;
+ * - clamp another node's timestamp before observing it, so that one fast clock does not advance all the others.
  */
 export class HybridClock {
   readonly #replica: ReplicaId;
-  /** The highest stamp issued or observed. It never falls. */
+  /** The highest timestamp issued or observed. It never decreases. */
   #last: Stamp;
 
   constructor(replica: ReplicaId, restored: Stamp | null = null) {
@@ -18,7 +18,10 @@ export class HybridClock {
     this.#last = restored ?? stampZero;
   }
 
-  /** A stamp above all issued and observed; its `wallMs` is `nowMs` or, if that is later, the last one's. */
+  /**
+   * Returns a timestamp above all issued and observed ones. Its `wallMs` is `nowMs`, or that of `last` if that is
+   * later.
+   */
   next(nowMs: number): Stamp {
     this.#last = stampAfter(this.#last, nowMs, this.#replica);
     return this.#last;

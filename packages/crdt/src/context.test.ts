@@ -136,7 +136,7 @@ describe('causal context', () => {
         const gone = new Set(others.map(dotToText));
         const rest = context.minus(other);
         expect(rest.equals(CausalContext.of(list.filter((dot) => !gone.has(dotToText(dot)))))).toBe(true);
-        // What is left is a copy.
+        // The result is a copy, so changing it does not affect the original.
         rest.add({ replica: replicaId(1), sequence: 25 });
         expect(context.equals(CausalContext.of(list))).toBe(true);
         expect(context.minus(context).isEmpty).toBe(true);

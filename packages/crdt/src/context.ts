@@ -2,18 +2,18 @@ import { assert, ByteReader, ByteWriter, DecodeError, fromHex, toHex, type Repli
 import type { Dot } from './dot.ts';
 import { IntervalSet } from './intervals.ts';
 
-/** What a context holds of one replica, for printing and for walking. */
+/** The dots that a context has from one replica, for printing and iteration. */
 export interface ContextEntry {
   readonly replica: ReplicaId;
-  /** Every dot from 1 to this is in the context. */
+  /** Every dot from 1 up to this sequence is in the context. */
   readonly prefix: number;
-  /** The exceptions: inclusive ranges of sequences above the prefix, with a hole below each. */
+  /** The exceptions: inclusive ranges of sequences above the prefix, each preceded by a gap. */
   readonly beyond: readonly (readonly [number, number])[];
 }
 
 /**
  * A causal context: the set of dots seen, as a version vector plus exceptions (Malkhi and Terry 2005; Almeida et al.
- * 2014 for its use in CRDTs). Exceptions are exact: a dot that arrives above a hole does not hide the ones in it.
+ * 2014 for its use in CRDTs). The set is exact: adding a dot above a gap does not mark the dots in the gap as seen.
  */
 export class CausalContext {
   /** Sequences seen per replica; never an empty set, so that equal contexts have equal entries. */
@@ -33,7 +33,7 @@ export class CausalContext {
     return this.#seen.get(dot.replica)?.has(dot.sequence) ?? false;
   }
 
-  /** False if the dot was already there. */
+  /** Returns false if the context already had the dot. */
   add(dot: Dot): boolean {
     if (!(dot.sequence >= 1)) assert(false, 'a dot sequence starts from 1', { ...dot });
     return this.#of(dot.replica).add(dot.sequence);
@@ -49,7 +49,7 @@ export class CausalContext {
     for (const [replica, seen] of other.#seen) this.#of(replica).addAll(seen);
   }
 
-  /** The dots of this one that are not in `other`. */
+  /** Returns the dots of this context that are not in `other`. */
   minus(other: CausalContext): CausalContext {
     const rest = new CausalContext();
     for (const [replica, seen] of this.#seen) {
@@ -66,12 +66,14 @@ export class CausalContext {
     return copy;
   }
 
-  /** The contiguous prefix of a replica: every dot from 1 to this is here; 0 if not even the first. */
+  /**
+   * The end of a replica's contiguous prefix: the context has every dot from 1 up to it. Returns 0 if dot 1 is missing.
+   */
   maxOf(replica: ReplicaId): number {
     return this.#seen.get(replica)?.prefixFrom(1) ?? 0;
   }
 
-  /** The highest sequence of a replica, whatever is missing below it; 0 if there is none. */
+  /** The highest sequence of a replica, regardless of gaps below it; 0 if there is none. */
   lastOf(replica: ReplicaId): number {
     return this.#seen.get(replica)?.last ?? 0;
   }
@@ -82,12 +84,12 @@ export class CausalContext {
     return ranges[0]?.[0] === 1 ? ranges.slice(1) : ranges;
   }
 
-  /** True if the dots `from` to `to` of a replica are here, both included. */
+  /** True if the context has all dots of a replica from `from` to `to`, inclusive. */
   hasRange(replica: ReplicaId, from: number, to: number): boolean {
     return this.#seen.get(replica)?.hasRange(from, to) ?? false;
   }
 
-  /** True if every dot of `other` is here. */
+  /** True if this context has every dot of `other`. */
   covers(other: CausalContext): boolean {
     for (const [replica, seen] of other.#seen) {
       const mine = this.#seen.get(replica);
@@ -110,7 +112,7 @@ export class CausalContext {
     return this.#seen.size === 0;
   }
 
-  /** How many ranges of sequences are kept, which is what the context costs. */
+  /** The number of stored ranges, which determines the context's size. */
   get rangeCount(): number {
     let count = 0;
     for (const seen of this.#seen.values()) count += seen.rangeCount;
@@ -147,7 +149,7 @@ export class CausalContext {
       .join(' ');
   }
 
-  /** One encoding per context: replicas in order. */
+  /** The encoding is canonical: replicas are sorted. */
   encode(w: ByteWriter): void {
     w.varint(this.#seen.size);
     for (const replica of this.replicas()) {
@@ -171,14 +173,14 @@ export class CausalContext {
     return context;
   }
 
-  /** As clients are given it, to whom it is opaque. */
+  /** Encodes the context as the opaque string that clients receive. */
   toHandle(): string {
     const writer = new ByteWriter(64);
     this.encode(writer);
     return toHex(writer.finish());
   }
 
-  /** null: not a context. */
+  /** Inverse of {@link toHandle}. Returns null if `handle` is malformed. */
   static fromHandle(handle: string): CausalContext | null {
     const bytes = fromHex(handle);
     if (bytes === null) return null;

@@ -44,7 +44,7 @@ function promote(cluster: Cluster, at: number, pick = 0): void {
   cluster.step({ do: 'promote', at, pick });
 }
 
-/** Each member sums up what it can; then all tell each other what they have. */
+/** Compacts each member's state, exchanges all states, and checks the total. */
 function expectTotal(cluster: Cluster, expected: bigint): void {
   for (let at = 0; at < cluster.members.length; at++) cluster.step({ do: 'compact', at });
   cluster.exchange();
@@ -56,7 +56,7 @@ function expectTotal(cluster: Cluster, expected: bigint): void {
 describe('counter', () => {
   testLaws({ requests: counterRequests, view, model });
 
-  // Deletes come often, and are delivered at once now and then, or hardly any tombstone would be stable.
+  // Deletes are frequent, and sometimes delivered immediately. Otherwise hardly any tombstone would become stable.
   const recounted: fc.Arbitrary<Step[]> = fc
     .array(
       fc.oneof(
@@ -263,7 +263,7 @@ describe('counter', () => {
   it('refuses an amount that is not a safe integer, and increments beyond the limit that nobody folded', () => {
     const cluster = new Cluster(1);
     expect(() => cluster.write(0, add(0.5))).toThrow(RangeError);
-    // The first one begins a prefix.
+    // The first increment starts a prefix.
     for (let i = 0; i < 4; i++) cluster.write(0, add(1), { skipDots: 1 });
     const { state, replica } = cluster.member(0);
     const identity = {

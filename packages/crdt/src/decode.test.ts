@@ -20,7 +20,7 @@ function damaged(bytes: Uint8Array, hits: readonly (readonly [number, number])[]
   return copy;
 }
 
-/** What was decoded, or null for DecodeError; any other error fails the test. */
+/** Returns the decoded value, or null on a `DecodeError`. Any other error fails the test. */
 function attempt<T>(decode: () => T): T | null {
   try {
     return decode();
@@ -30,7 +30,10 @@ function attempt<T>(decode: () => T): T | null {
   }
 }
 
-/** Damage that still decodes is some other state: it must merge and encode like one, not crash the node later. */
+/**
+ * Corrupt bytes that still decode are just another state. It must merge and encode normally, and not crash the node
+ * later.
+ */
 function use(value: Value | null, operation: Operation | null): void {
   if (value !== null) stateText(mergeValues(value, value).state);
   if (operation !== null) stateText(applyOperation(value, operation).state);

@@ -5,10 +5,10 @@ import { describe, describedAt, valueTypes, type DeletedPart } from './types/reg
 import { decodeParts, isLiving, type Value } from './value.ts';
 
 /**
- * Deletes a key of any type. A register is deleted by stamp, like a write of null: a later write wins, an earlier one
- * loses. The other types are deleted by observation: what the deleter saw goes, what was written concurrently stays
- * (for documents see `DocumentState`). Either way a tombstone remains, so that what was deleted does not come back
- * with a late message or an old state (I11).
+ * Deletes a key of any type. A register is deleted by timestamp, like a write of null: a later write wins, and an
+ * earlier one loses. The other types use observed-remove semantics: the delete removes the writes that it saw, and
+ * concurrent writes survive (for documents, see `DocumentState`). Either way a tombstone remains, so that a late
+ * message or an old state cannot restore the deleted value (I11).
  */
 export interface DeleteOperation {
   readonly type: 'delete';
@@ -17,8 +17,9 @@ export interface DeleteOperation {
 }
 
 /**
- * The delete of what `state` holds, hidden parts included. Where nothing of another type is alive it also deletes the
- * register blindly: a node that does not hold the key yet can delete it, and the stamps decide.
+ * Prepares a delete of all parts of `state`, including hidden ones. If no part is live, it also deletes the register
+ * blindly. A node that has not received the key yet can therefore delete it, and the timestamps decide which write
+ * wins.
  */
 export function prepareDelete(state: Value | null): DeleteOperation {
   const parts = (state?.parts ?? []).map((part) => describe(part).observe(part)).filter((part) => part !== null);

@@ -20,7 +20,7 @@ const text = (value: Value | null): string => {
   return `${high}/${low}`;
 };
 
-/** What users see, whatever the type. */
+/** The user-visible value of any type, as text. */
 function shown(value: Value): string {
   return JSON.stringify(
     [

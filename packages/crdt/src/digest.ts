@@ -3,9 +3,9 @@ import { describe, valueTypes } from './types/registry.ts';
 import { isTombstone, type Value } from './value.ts';
 
 /**
- * A digest of what `value` says about `key`: equal for equal contents, however far contexts and counters were compacted.
- * Writes are named by dots and stamps, so contents are not read. A tombstone counts as nothing, since one replica may
- * have dropped it already. Not for adversaries.
+ * A digest of a key and its value. Equal contents have equal digests, however far their contexts and counters were
+ * compacted. Dots and timestamps identify writes, so the payloads are not read. A tombstone has the digest zero,
+ * because another replica may have collected it already. The hash is not cryptographic.
  */
 export function valueDigest(key: string, value: Value): Digest {
   const sum = new Uint32Array(2);

@@ -1,14 +1,16 @@
 import { isWellFormed } from '@skerry/base';
 
-/** Names and indexes from the root of a document to a place in it. */
+/** The property names and list indexes that lead from a document's root to one of its values. */
 export type DocumentPath = readonly (string | number)[];
 
-/** Automerge and JSON readers walk documents by recursion, and their stacks end somewhat above 1,000. */
+/**
+ * Automerge and JSON parsers traverse documents recursively, and overflow the stack at somewhat more than 1,000 levels.
+ */
 export const documentDepthMax = 500;
 
 const stepsShownMax = 12;
 
-/** `a.b[0]["x.y"]`; of a place that is very deep, the way's beginning. */
+/** Formats a path as `a.b[0]["x.y"]`. A very long path is truncated. */
 export function documentPathText(path: DocumentPath): string {
   const steps = path.slice(0, stepsShownMax).map((step, i) => {
     if (typeof step === 'number') return `[${step}]`;
@@ -18,22 +20,23 @@ export function documentPathText(path: DocumentPath): string {
   return `${steps.join('')}${path.length > stepsShownMax ? '…' : ''}`;
 }
 
-/** A number that Automerge would make an integer of, which would round it, or come back as a bigint. */
+/** A number that Automerge would store as an integer, so that it would be rounded or be read back as a bigint. */
 export interface WideNumber {
-  /** Within the value that was checked. */
+  /** Relative to the value that was checked. */
   readonly path: DocumentPath;
   readonly value: number;
 }
 
-/** Whether `value` must be told to be a floating-point number in order to come back as it is. */
+/** True if `value` must be stored explicitly as a float to be read back unchanged. */
 export function isWide(value: number): boolean {
   return Object.is(value, -0) || (Number.isInteger(value) && Math.abs(value) >= Number.MAX_SAFE_INTEGER);
 }
 
 /**
- * Throws a TypeError that names the place of what a document cannot keep: half a surrogate pair, a bigint beyond 64 bits, a
- * function, a Map and the like. `placeOf` leads to `value`; it is asked for a message only. Answers where there are
- * {@link isWide} numbers.
+ * Validates `value`, and returns the positions of its {@link isWide} numbers. `placeOf` returns the path of `value`,
+ * and is called only to build an error message.
+ * @throws TypeError with the path of a value that a document cannot store, such as a lone surrogate, a bigint beyond 64
+ * bits, a function or a `Map`.
  */
 export function checkContent(value: unknown, placeOf: () => DocumentPath): WideNumber[] {
   const wide: WideNumber[] = [];
@@ -81,10 +84,10 @@ export function refuse(path: DocumentPath, why: string): never {
   throw new TypeError(`${documentPathText(path)}: ${why}`);
 }
 
-/** No {@link isWide} number, and equal to none: Automerge would not write -0 over 0. */
+/** Must differ from every {@link isWide} number. Zero would not work, because Automerge skips a write of -0 over 0. */
 const placeholder = 1;
 
-/** A copy in which another number stands for every {@link isWide} one. */
+/** Returns a copy with a placeholder instead of every {@link isWide} number. */
 export function withoutWide(value: unknown): unknown {
   if (typeof value === 'number') return isWide(value) ? placeholder : value;
   if (Array.isArray(value)) return value.map(withoutWide);
@@ -94,7 +97,7 @@ export function withoutWide(value: unknown): unknown {
 
 const keptKinds: ReadonlySet<string> = new Set(['Date', 'Object', 'Uint8Array']);
 
-/** Automerge's own values (counters, numbers of a kind) are marked with symbols of the registry that begin so. */
+/** Automerge marks its own values (counters, typed numbers) with global symbols that have this prefix. */
 const automergeMark = '_am_';
 
 function isMap(value: object): boolean {
@@ -102,7 +105,9 @@ function isMap(value: object): boolean {
   return !Object.getOwnPropertySymbols(value).some((mark) => Symbol.keyFor(mark)?.startsWith(automergeMark) === true);
 }
 
-/** `Map`, `RegExp`, `Uint8Array`; `Object` also for instances of classes, of which the fields are kept. */
+/**
+ * The built-in tag, such as `Map`, `RegExp` or `Uint8Array`. A class instance is an `Object`, so its fields are stored.
+ */
 function kindOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

@@ -10,7 +10,7 @@ beforeAll(async () => {
   engine = await loadDocumentEngine();
 });
 
-/** What is read after `write` was stored, in a process that does not have the draft. */
+/** Stores the edit `write`, and returns the document as a process without the draft reads it. */
 function stored(write: (draft: Draft) => void): unknown {
   const { change, value } = engine.change([], 'aa', write);
   const read = engine.read(change === null ? [] : [change.bytes]);
@@ -19,7 +19,7 @@ function stored(write: (draft: Draft) => void): unknown {
   return read;
 }
 
-/** Every way that a value gets into a draft. */
+/** All the ways to write a value into a draft. */
 const ways: readonly [string, (draft: Draft, value: unknown) => void, (value: unknown) => unknown][] = [
   ['a member', (draft, value) => void (draft['v'] = value), (v) => ({ v })],
   ['a member of an object', (draft, value) => void (draft['o'] = { a: { v: value } }), (v) => ({ o: { a: { v } } })],
@@ -61,7 +61,7 @@ describe('numbers in documents', () => {
         'AQCFAYCAgICAgIAQ/////////w////////////8AAAAAAAAAQMMFAA==',
       'base64',
     );
-    // { n: 2 ** 53, safe: 2 ** 53 - 1, huge: 1e300, list: [-(2 ** 53)] }, as the first release kept it.
+    // { n: 2 ** 53, safe: 2 ** 53 - 1, huge: 1e300, list: [-(2 ** 53)] }, as version 0.1 stored it.
     const content = { n: 2n ** 53n, safe: 2n ** 53n - 1n, huge: 2n ** 63n - 1n, list: [-(2 ** 53)] };
     expect(engine.read([stored])).toEqual(content);
     const { value } = engine.change([stored], 'bb', (draft) => void (draft['n'] = Number(draft['n']) * 2));
@@ -90,7 +90,7 @@ describe('what a document cannot keep', () => {
       expect(() => stored((draft) => write(draft, value))).toThrow(why);
       expect(() => stored((draft) => write(draft, value))).toThrow(/^(v|o\.a|l\[)/);
     }
-    // Automerge is as well as before.
+    // Automerge still works afterwards.
     expect(stored((draft) => void (draft['n'] = 1))).toEqual({ n: 1 });
   });
 

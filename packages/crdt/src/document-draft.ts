@@ -15,12 +15,12 @@ import { FirstStructures, type DocumentHandle } from './document-first.ts';
 import { fillStructure } from './document-initial.ts';
 
 /**
- * Stands between the draft of one edit and Automerge: by whichever assignment or method of a list something is written, it comes
- * through `handle`. What cannot be kept is refused before it is written, numbers stay what they are, and first structures
- * are made the same everywhere (see {@link FirstStructures}).
- *
- * An empty list or object is written when the draft is used next, with what it has then: `(draft.lines ??= []).push('bread')` puts
- * its line into the list that was given, of which Automerge had taken a copy. The function answered does so at the end of the edit.
+ * Intercepts the writes of one edit. Every assignment and list method of the draft reaches Automerge through `handle`,
+ * so this function wraps the handle's methods. The wrappers reject values that a document cannot store, preserve
+ * numbers exactly, and create empty containers identically on every client (see {@link FirstStructures}).
+ * The write of an empty list or object is deferred until the draft is next used, and includes the contents at that
+ * time. Otherwise `(draft.lines ??= []).push('bread')` would lose its item, because it pushes to the assigned array and
+ * Automerge stores a copy. Call the returned function at the end of the edit, to flush the last deferred write.
  */
 export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, draft: object): () => void {
   let writeGiven: (() => void) | null = null;
@@ -60,7 +60,7 @@ export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, 
             fillStructure(memberAt(draft, [...pathOf(handle, object), prop]), value);
         };
       }
-      // Drafts do not look at it.
+      // The draft ignores the returned object ID.
       return '';
     },
   };
@@ -68,7 +68,7 @@ export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, 
   return settle;
 }
 
-/** What cannot be kept is refused, and numbers stay what they are. */
+/** Wraps the handle's write methods, so that they reject unsupported values and preserve numbers exactly. */
 function guardValues(handle: DocumentHandle): void {
   const put = handle.put.bind(handle);
   const insert = handle.insert.bind(handle);
@@ -76,7 +76,9 @@ function guardValues(handle: DocumentHandle): void {
   const putTree = handle.putObjectFromHydrate.bind(handle);
   const insertTree = handle.insertObjectFromHydrate.bind(handle);
   const spliceTrees = handle.spliceFromHydrate.bind(handle);
-  /** In a tree, Automerge makes integers of all whole numbers: those that need another kind are written into it afterwards. */
+  /**
+   * Automerge stores all integral numbers in a nested value as integers, so this rewrites those that must be floats.
+   */
   const writeWide = (tree: string, wide: readonly WideNumber[]): string => {
     for (const { path, value } of wide) {
       const parent = path.slice(0, -1).reduce<string>((id, step) => idAt(handle, id, step), tree);
@@ -119,7 +121,7 @@ function guardValues(handle: DocumentHandle): void {
   Object.assign(handle, guards);
 }
 
-/** A member of an object, or an item of a list. */
+/** The location of an object's property or a list's item. */
 interface Place {
   readonly object: string;
   readonly step: string | number;
@@ -148,7 +150,7 @@ function kindOf(value: unknown, kind: Kind | undefined): Kind | undefined {
   return kind === 'int' && typeof value === 'number' && isWide(value) ? 'f64' : kind;
 }
 
-/** What drafts, and edits of texts in them, read and write by. */
+/** The handle methods through which drafts and text edits read and write. */
 const uses = [
   'delete',
   'get',

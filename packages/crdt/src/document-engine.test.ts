@@ -50,7 +50,7 @@ describe('document engine', () => {
         });
         cluster.settle();
         const base = documentValue(cluster.member(0).state)!.chunks;
-        // Automerge's own documents, which edit the same and exchange everything at the end.
+        // The reference model: plain Automerge documents that make the same edits and merge at the end.
         let all = Automerge.load<Note>(base[0]!, { actor: 'ffff' });
         for (const { at, kind, n } of steps) {
           if (kind === 'push' || kind === 'title') {

@@ -6,42 +6,43 @@ import { actorAfter, namelessActor } from './document-first.ts';
 import { fillDocument } from './document-initial.ts';
 
 /**
- * What needs Automerge itself: to show a document, to edit it, to check and to compact it. The value type does not
- * (see `DocumentState`), so replicas merge documents without it.
- *
- * The caller's duty: a load costs memory by history and not by size (automerge #705: 500 MiB for 670 KiB), and bytes
- * of a stranger may expand. Call these away from the request path, in a worker with a memory cap, and only for
- * documents within `ValueLimits`.
+ * The operations that need Automerge itself: reading, editing, validating and compacting a document. Replicas merge
+ * documents without it (see `DocumentState`).
+ * The memory needed to load a document depends on its history, not its size (automerge #705: 500 MiB for 670 KiB), and
+ * untrusted bytes may expand. Call these methods outside the request path, in a worker with a memory limit, and only
+ * for documents within `ValueLimits`.
  */
 export interface DocumentEngine {
   /** The document as plain JSON. Chunks may come in any order and overlap. */
   read(chunks: readonly Uint8Array[]): unknown;
   /**
-   * Counts the operations in `bytes`, which a `DocumentRequest` states. `base` are the chunks it builds on.
-   * @throws DecodeError if `bytes` are not Automerge's or build on changes that are in neither.
+   * Counts the operations in `bytes`, as a `DocumentRequest` requires. `base` has the chunks that `bytes` depends on.
+   * @throws DecodeError if `bytes` is not Automerge data, or depends on changes that are in neither `bytes` nor `base`.
    */
   inspect(bytes: Uint8Array, base: readonly Uint8Array[]): { readonly operations: number; readonly changes: number };
   /**
-   * The change that `edit` makes to the document, as one chunk; null if it changed nothing. `actor` is lower-case hex
-   * and must not be used by two editors at once.
+   * Runs `edit` and returns its change as one chunk, or null if it changed nothing. `actor` is lower-case hex, and two
+   * editors must not use it concurrently.
    */
   edit(chunks: readonly Uint8Array[], actor: string, edit: Edit): Uint8Array | null;
-  /** {@link edit} with what an editor needs besides, for one load: the operations of the change, and the document after it. */
+  /**
+   * Like {@link edit}, but also returns the change's operation count and the resulting document, from a single load.
+   */
   change(chunks: readonly Uint8Array[], actor: string, edit: Edit): DocumentEdit;
   /**
-   * The first change of a document that begins as `content`, and is edited then. What makes it read `content` is the same whoever
-   * does it, so that edits of all who begin it at once are edits of one document. Give every actor that begins it the same content:
-   * what differs, two may have made, and one value stands.
+   * Creates a document from `content`, and then runs `edit`. The changes that create `content` are identical for every
+   * actor, so actors that create the document concurrently all edit the same objects. Give every actor the same
+   * `content`: where it differs, their writes conflict and only one value wins.
    */
   begin(content: Readonly<Draft>, actor: string, edit: Edit): DocumentEdit;
-  /** All chunks as one saved document, and its operations: the request of a compaction. */
+  /** Combines all chunks into one saved document and counts its operations, for a compaction request. */
   compact(chunks: readonly Uint8Array[]): { readonly bytes: Uint8Array; readonly operations: number };
 }
 
 export interface DocumentEdit {
-  /** null: the edit changed nothing. */
+  /** Null if the edit changed nothing. */
   readonly change: { readonly bytes: Uint8Array; readonly operations: number } | null;
-  /** As {@link DocumentEngine.read} shows it. */
+  /** The document after the edit, as {@link DocumentEngine.read} returns it. */
   readonly value: unknown;
 }
 
@@ -62,7 +63,7 @@ export async function loadDocumentEngine(): Promise<DocumentEngine> {
   return engineOn(automerge);
 }
 
-/** An actor that never edits, so that loading draws no random one. */
+/** An actor that never edits. Without it, Automerge would generate a random actor on each load. */
 const readerActor = '00';
 
 interface Edited {
@@ -76,7 +77,7 @@ function loaded(automerge: typeof Automerge, chunks: readonly Uint8Array[], acto
   const saved = frames.filter(({ type }) => type === savedDocumentType).map(({ bytes }) => bytes);
   const changes = frames.filter(({ type }) => type !== savedDocumentType).map(({ bytes }) => bytes);
   try {
-    // Not loadIncremental: it skips what it cannot parse and says nothing.
+    // `loadIncremental` is not used, because it silently skips data that it cannot parse.
     const first =
       saved[0] === undefined ? automerge.init<Draft>({ actor }) : automerge.load<Draft>(saved[0], { actor });
     const doc = saved
@@ -96,7 +97,7 @@ function edited(
   const before = loaded(automerge, chunks, actor);
   const heads = automerge.getHeads(before);
   const countBefore = automerge.stats(before).numOps;
-  // Time 0: Automerge would ask the wall clock for a time that nothing here reads.
+  // Without `time`, Automerge would read the wall clock for a field that Skerry never uses.
   const after = automerge.change(before, { time: 0 }, (draft) => {
     const settle = guardDraft(automerge, automerge.getBackend(before), draft);
     withStack(() => {
@@ -104,7 +105,7 @@ function edited(
       settle();
     });
   });
-  // The handle of `before` has changes that came into it beside the draft, also where the draft itself changed nothing.
+  // `guardDraft` may have applied changes directly to the handle, even if the draft itself changed nothing.
   const changes = automerge.getChangesSince(after, heads);
   return {
     after,
@@ -171,7 +172,7 @@ function textEdits(automerge: typeof Automerge, draft: Automerge.Doc<Draft>): Te
   return {
     splice: (path, at, deleteCount, insert) => {
       checkText(path, insert);
-      // Automerge would move an edge that is within a character, and take out or keep another one.
+      // Reject a boundary inside a surrogate pair. Automerge would move it, and delete or keep the wrong character.
       const present = path.reduce<unknown>((here, step) => (here as Draft | undefined)?.[step], draft);
       if (typeof present === 'string')
         for (const edge of [at, at + deleteCount]) checkText(path, present.slice(0, edge));
@@ -184,7 +185,7 @@ function textEdits(automerge: typeof Automerge, draft: Automerge.Doc<Draft>): Te
   };
 }
 
-/** Automerge looks into a value by recursion before it can be judged here. */
+/** Turns a stack overflow into a `TypeError`. Automerge recurses into a value before its depth can be checked here. */
 function withStack(edit: () => void): void {
   try {
     edit();
@@ -198,8 +199,8 @@ function withStack(edit: () => void): void {
 const savedDocumentType = 0;
 
 /**
- * The chunks that follow each other in `bytes`: magic (4 bytes), checksum (4), type (1), length (LEB128), contents.
- * Automerge would ignore one that is cut off at the end, as a crash would leave it.
+ * Splits `bytes` into Automerge chunks: magic (4 bytes), checksum (4), type (1), length (LEB128), contents. Throws if
+ * the last chunk is truncated, as after a crash, because Automerge would silently ignore it.
  */
 function framesOf(bytes: Uint8Array): { type: number; bytes: Uint8Array }[] {
   const frames: { type: number; bytes: Uint8Array }[] = [];
@@ -214,13 +215,17 @@ function framesOf(bytes: Uint8Array): { type: number; bytes: Uint8Array }[] {
   return frames;
 }
 
-/** Of all changes in their order, or of those of one actor. */
+/** The hashes of the document's changes, in order. With `by`, only that actor's changes. */
 function hashesOf(automerge: typeof Automerge, doc: Automerge.Doc<Draft>, by?: string): string[] {
   const changes = automerge.getChangesMetaSince(doc, []).filter(({ actor }) => by === undefined || actor === by);
   return changes.map(({ hash }) => hash);
 }
 
-/** Automerge applies a change whose checksum, the start of its hash, is wrong. Its decoder knows no integer that a number rounds. */
+/**
+ * Verifies each change's checksum, which is the start of its hash, because Automerge applies a change even if it is
+ * wrong. The hashes come from the loaded document, because Automerge's change decoder fails on integers that a `number`
+ * cannot represent exactly.
+ */
 function checkChecksums(bytes: Uint8Array, hashes: readonly string[]): void {
   const known = new Set(hashes.map((hash) => hash.slice(0, 8)));
   for (const frame of framesOf(bytes)) {
@@ -229,7 +234,7 @@ function checkChecksums(bytes: Uint8Array, hashes: readonly string[]): void {
   }
 }
 
-/** Automerge chunks carry their lengths, so several are one when they are put in a row. */
+/** Automerge chunks are length-prefixed, so their concatenation is valid Automerge data. */
 function joined(parts: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;

@@ -10,7 +10,7 @@ beforeAll(async () => {
   engine = await loadDocumentEngine();
 });
 
-/** What all edits come to that were made at once, each of a document of `base`. */
+/** Applies each edit concurrently to `base`, and returns the merged document. */
 function atOnce(base: readonly Uint8Array[], ...edits: readonly ((draft: Draft) => void)[]): Draft {
   return engine.read([...base, ...edits.map((edit, i) => engine.edit(base, `e${i}`, edit)!)]);
 }
@@ -123,7 +123,7 @@ describe('structures that two make at once', () => {
       for (let i = 0; i < 30; i++) draft.list[0][`n${i}`] = {};
       for (let i = 0; i < 300; i++) draft.table[`row ${i}`].tags ??= [];
     });
-    // Each is followed by one of the editor's own.
+    // Each of these changes is followed by one of the editor's own.
     expect(engine.inspect(change!.bytes, []).changes).toBeLessThan(135);
     expect(change!.bytes.length).toBeLessThan(16_000);
   });
@@ -216,7 +216,7 @@ describe('a document that one editor changes after the other', () => {
   const step = fc.record({ path: fc.array(name, { maxLength: 2 }), name, value: fc.option(value, { nil: undefined }) });
   type Step = typeof step extends fc.Arbitrary<infer S> ? S : never;
 
-  /** Sets, deletes (undefined), or appends where a list stands there. */
+  /** Sets the property, deletes it (undefined), or appends to it if it is a list. */
   const take = (root: Draft, { path, name: last, value: given }: Step): void => {
     const holder = path.reduce((at, key) => (typeof at === 'object' && at !== null ? at[key] : undefined), root);
     if (typeof holder !== 'object' || holder === null || Array.isArray(holder)) return;

@@ -1,13 +1,16 @@
 import type * as Automerge from '@automerge/automerge';
 
-/** Automerge's document itself, below the drafts and the JSON that it shows. */
+/** Automerge's low-level document, which underlies its drafts and JSON views. */
 export type DocumentHandle = ReturnType<typeof Automerge.getBackend>;
 
-/** Objects with more names are taken for tables, whose entries come one by one: a change of its own for each is dear. */
+/**
+ * An object with more properties is treated as a table, whose entries are added one by one. A separate change for each
+ * entry would be too expensive.
+ */
 export const namesMax = 64;
-/** Of one edit, for the same reason. */
+/** The most containers that one edit creates deterministically, because each needs a separate change. */
 export const firstStructuresMax = 64;
-/** How often a name may be taken away and come back before its structure is made as any other value. */
+/** How often a property can be deleted and recreated before its container is created like any other value. */
 const roundsMax = 8;
 const rootId = '_root';
 
@@ -16,12 +19,13 @@ type Kind = 'map' | 'list' | 'text';
 const actions = { map: 'makeMap', list: 'makeList', text: 'makeText' } as const;
 
 /**
- * Makes the first structure under a name the same everywhere.
- *
- * Two clients open a new document, and each makes its list of lines and adds one. Automerge takes these for two lists: it shows one
- * of them, and the other one's line is gone. Its advice is to begin every document with one and the same change. So an empty
- * structure, where there is nothing yet, is made by a change that depends on its place alone: by an actor named after the change,
- * as its first one, without a time, building only on what made the object around it. Who makes it at the same time makes the same.
+ * Creates an empty container (map, list or text) identically on every client.
+ * Suppose that two clients open a new document, and each creates the list `lines` and adds an item. Automerge sees two
+ * different lists and shows only one, so the other's item disappears. Automerge recommends starting every document with
+ * the same change. This class generalizes that: an empty container under an unset property is created by a change that
+ * depends only on its location. The change has no time, is the first change of an actor derived from its hash, and
+ * depends only on the change that created the parent. Clients that create the container concurrently therefore produce
+ * the same change.
  */
 export class FirstStructures {
   readonly #automerge: typeof Automerge;
@@ -34,7 +38,10 @@ export class FirstStructures {
     this.#handle = handle;
   }
 
-  /** False: nothing was made, since `name` holds something, or `object` is a table, or within one or a list. */
+  /**
+   * Creates the container `name` in `object`. Returns false if it cannot do so deterministically: for example, if
+   * `name` has a value, or `object` is a table or is nested in a table or list.
+   */
   make(object: string, name: string, kind: Kind): boolean {
     if (this.#left === 0 || this.#isWithinMany(object)) return false;
     const replaced = this.#handle.getAll(object, name);
@@ -53,14 +60,17 @@ export class FirstStructures {
         this.#left--;
         return true;
       }
-      // It was there, and somebody took it away: what comes now is another one, and also the same for all.
+      // This container was created before and then deleted. Derive a successor, which is also the same on every client.
       deps = [hash];
       startOp++;
     }
     return false;
   }
 
-  /** An actor's first change is one change only: were two encoded otherwise under one name, no document could hold both. */
+  /**
+   * Encodes the change under an actor derived from its bytes. An actor has only one first change, so no document could
+   * contain two different encodings under the same actor.
+   */
   #named(change: Pick<Automerge.DecodedChange, 'startOp' | 'deps' | 'ops'>): {
     readonly bytes: Uint8Array;
     readonly hash: string;
@@ -85,7 +95,10 @@ export class FirstStructures {
     return false;
   }
 
-  /** The change that an operation (`12@actor`) is part of; null: it is of this edit, and nobody else can have made it. */
+  /**
+   * The change that contains an operation (`12@actor`). Returns null if the operation belongs to the current edit,
+   * which no other client can reproduce.
+   */
   #makerOf(id: string): ChangeMade | null {
     const [counter = '', actor = ''] = id.split('@');
     this.#changes ??= this.#handle.getChangesMeta([]);
@@ -95,10 +108,10 @@ export class FirstStructures {
   }
 }
 
-/** Who makes a change that is yet to be named. */
+/** The placeholder actor with which a change is first encoded, to compute the hash that gives its real actor. */
 export const namelessActor = '0000000000000000';
 
-/** An actor of the length of editors' names, after the change with that hash. */
+/** Derives an actor from a change's hash. It has the same length as the editors' actors. */
 export function actorAfter(hash: string): string {
   return hash.slice(0, namelessActor.length);
 }

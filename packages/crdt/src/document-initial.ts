@@ -2,21 +2,21 @@ import { firstStructuresMax, namesMax } from './document-first.ts';
 
 type Json = Record<string, unknown>;
 
-/** Arguments of one call. */
+/** The most items passed as arguments to one `push` call. */
 const itemsAtOnce = 1_000;
 
-/** The structures of a content that are made empty before anything is written into them, by name. */
+/** The tree of containers that were created empty and must still be filled, by property name. */
 interface Opened extends Map<string, Opened> {}
 
 /**
- * Makes an empty `draft` read `content`. Empty structures come first, the outer ones before the inner ones, in the order of their
- * names: so they are the same in every content that has them. Then comes what they hold, and all else as it is.
+ * Writes `content` into an empty `draft`. It first creates the containers empty, breadth-first and sorted by name, so
+ * that they are identical for every `content` that has them. It then fills them, and writes all other values directly.
  */
 export function fillDocument(draft: Json, content: Readonly<Json>): void {
   fill(draft, content, openStructures(draft, content));
 }
 
-/** Puts what `content` has into an empty list or object of a draft. */
+/** Copies `content` into an empty list or object of a draft. */
 export function fillStructure(empty: object, content: object): void {
   if (Array.isArray(content)) fillList(empty as unknown[], content);
   else fillDocument(empty as Json, content as Json);
@@ -34,7 +34,7 @@ function openStructures(draft: Json, content: Readonly<Json>): Opened {
     for (const name of Object.keys(holder.content).sort()) {
       const value = holder.content[name];
       const isList = Array.isArray(value);
-      // A table is written at once, which takes a fraction of the time.
+      // A table is written in one assignment, which is much faster.
       if (!isList && (!isObject(value) || Object.keys(value).length > namesMax)) continue;
       if (left-- <= 0) return root;
       holder.draft[name] = isList ? [] : {};
@@ -56,7 +56,7 @@ function fill(draft: Json, content: Readonly<Json>, opened: Opened): void {
   }
 }
 
-/** Not a value of Automerge's own, such as a date, which JSON does not have. */
+/** True for a plain object, but not for a non-JSON value of Automerge, such as a date. */
 function isObject(value: unknown): value is Json {
   if (typeof value !== 'object' || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);

@@ -10,8 +10,8 @@ function view(state: Value | null): (string | null)[] {
 }
 
 /**
- * The second opinion follows what builds on what through the full history. The roots of a chunk are the first chunks
- * that it goes back to; a delete ends all roots that it sees alive, a compaction replaces what it names.
+ * The reference model, which tracks dependencies through the full history. A chunk's roots are the initial chunks that
+ * it descends from. A delete ends all live roots that it sees, and a compaction replaces the chunks that it lists.
  */
 function model(history: readonly HistoryEntry[]): (string | null)[] {
   const roots = new Map<number, ReadonlySet<number>>();

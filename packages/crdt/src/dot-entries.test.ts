@@ -8,7 +8,7 @@ import { dotDigest } from './mixing.ts';
 const dotOf = (sequence: number): Dot => ({ replica: replicaId(1 + (sequence % 3)), sequence });
 const entryOf = (sequence: number, payload: number): DotEntry<number> => ({ dot: dotOf(sequence), payload });
 
-/** Sums payloads, and counts how often it was told of one. */
+/** An index that adds up the payloads and counts its updates. */
 class Sum implements EntryIndex<number> {
   sum = 0;
   told = 0;

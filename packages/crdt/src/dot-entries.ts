@@ -1,24 +1,31 @@
 import { dotDigest, type Digest } from './mixing.ts';
 import { dotToText, type Dot } from './dot.ts';
 
+/** A live write: its dot and its payload. */
 export interface DotEntry<T> {
   readonly dot: Dot;
   readonly payload: T;
 }
 
-/** What a type wants to know of its entries without looking through all of them. It is told of each that comes and goes. */
+/** A secondary index that lets a type query its entries without a scan. It is notified of each addition and removal. */
 export interface EntryIndex<T> {
   add(entry: DotEntry<T>): void;
   delete(entry: DotEntry<T>): void;
 }
 
-/** The one table that all versions of some entries share, as the version has it that was asked last. */
+/**
+ * The mutable table that all versions of a `DotEntries` share. It holds the contents of the most recently accessed
+ * version.
+ */
 interface Table<T> {
   readonly byName: Map<string, DotEntry<T>>;
   index: EntryIndex<T> | null;
 }
 
-/** How a version differs from the next one towards the table: by this entry; undefined: it has none of that name. */
+/**
+ * How a version differs from `next`, which is one step closer to the table: it has `entry` under `name`, or no such
+ * entry if `entry` is undefined.
+ */
 interface Difference<T> {
   readonly next: DotEntries<T>;
   readonly name: string;
@@ -26,15 +33,15 @@ interface Difference<T> {
 }
 
 /**
- * Living writes by their dots. Immutable, and yet a version with one write more costs one write, however many there are: the
- * newest version has the table, and older ones know how they differ from it (Baker 1978, "Shallow binding in Lisp 1.5"). Who
- * asks an older version brings the table back to it, for the price of what was written since.
+ * An immutable map of live writes by dot. Adding or removing one entry takes constant time: the newest version owns the
+ * table, and each older version stores only its difference (Baker 1978, "Shallow binding in Lisp 1.5"). Reading an
+ * older version moves the table back to it, in time proportional to the writes since then.
  */
 export class DotEntries<T> {
   readonly size: number;
   #table: Table<T> | null;
   #difference: Difference<T> | null = null;
-  /** Sum of the digests of the dots; null: nobody has asked yet. */
+  /** The total of the dots' digests; null until it is first needed. */
   #digest: Digest | null;
 
   private constructor(table: Table<T>, digest: Digest | null) {
@@ -49,7 +56,7 @@ export class DotEntries<T> {
     return new DotEntries({ byName, index: null }, null);
   }
 
-  /** `name`: see {@link dotToText}. */
+  /** `name` is a dot as {@link dotToText} formats it. */
   get(name: string): DotEntry<T> | undefined {
     return this.#ownTable().byName.get(name);
   }
@@ -58,12 +65,12 @@ export class DotEntries<T> {
     return this.#ownTable().byName.has(name);
   }
 
-  /** In no order. */
+  /** The entries, in no particular order. */
   values(): readonly DotEntry<T>[] {
     return [...this.#ownTable().byName.values()];
   }
 
-  /** These entries and this one, which takes the place of one of the same dot. */
+  /** Returns a version that includes `entry`, in place of any entry with the same dot. */
   with(entry: DotEntry<T>): DotEntries<T> {
     const name = dotToText(entry.dot);
     return this.get(name) === entry ? this : this.#changed(name, entry);
@@ -73,7 +80,7 @@ export class DotEntries<T> {
     return this.has(name) ? this.#changed(name, undefined) : this;
   }
 
-  /** The sum of the digests of all dots, so that the order does not matter. */
+  /** The total of the digests of all dots, which does not depend on their order. */
   get digest(): Digest {
     if (this.#digest !== null) return this.#digest;
     let digest = { high: 0, low: 0 };
@@ -82,7 +89,10 @@ export class DotEntries<T> {
     return digest;
   }
 
-  /** What `make` gives, kept up to date. One kind of entries has one kind of index; it is read at once and not kept. */
+  /**
+   * Returns the index, which `make` creates on first use. All versions share one index, so always pass the same kind,
+   * read the result immediately, and do not keep it.
+   */
   index<I extends EntryIndex<T>>(make: () => I): I {
     const table = this.#ownTable();
     if (table.index !== null) return table.index as I;
@@ -106,7 +116,7 @@ export class DotEntries<T> {
 
   #ownTable(): Table<T> {
     if (this.#table !== null) return this.#table;
-    // From here to the version that has the table, then back: each hands it to the one before it.
+    // Follow the chain to the version that owns the table. Then walk back, passing the table to each preceding version.
     const versions: DotEntries<T>[] = [this];
     for (let { next } = this.#difference as Difference<T>; ; { next } = next.#difference) {
       versions.push(next);
@@ -126,7 +136,7 @@ export class DotEntries<T> {
   }
 }
 
-/** Answers what stood there. */
+/** Sets or deletes the entry `name`, and returns the previous entry. */
 function put<T>({ byName, index }: Table<T>, name: string, entry: DotEntry<T> | undefined): DotEntry<T> | undefined {
   const before = byName.get(name);
   if (before !== undefined) index?.delete(before);

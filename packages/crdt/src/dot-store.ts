@@ -4,11 +4,10 @@ import { compareDots, decodeDot, dotBytesMin, dotToText, encodeDot, type Dot } f
 import { DotEntries, type DotEntry } from './dot-entries.ts';
 
 /**
- * What observed-remove types have in common (Almeida, Shoker and Baquero 2018, "causal CRDTs"): the writes that are
- * still alive, each under its dot, and the context of all dots ever seen. A dot that is in the context but not among
- * the entries was removed; that is all that a remove leaves behind, so there are no tombstones per element.
- *
- * Immutable. Invariant: every entry's dot is in the context.
+ * The common state of observed-remove types (Almeida, Shoker and Baquero 2018, "causal CRDTs"): the live writes by dot,
+ * and the context of all dots ever seen. A dot that is in the context but not among the entries was removed. A remove
+ * leaves nothing else behind, so elements need no tombstones.
+ * The store is immutable. Invariant: every entry's dot is in the context.
  */
 export interface DotStore<T> {
   readonly entries: DotEntries<T>;
@@ -21,21 +20,21 @@ export interface PayloadCodec<T> {
 }
 
 /**
- * The delta of one write: its own dot with a payload, in place of the dots in `observed`. Merging it into a state
- * applies it, in any order and any number of times.
+ * The delta of one write, which adds `payload` under `dot` and removes the dots in `observed`. Deltas can be merged
+ * into a state in any order and any number of times.
  */
 export function writeDelta<T>(dot: Dot, payload: T, observed: readonly Dot[]): DotStore<T> {
   return { entries: DotEntries.of([{ dot, payload }]), context: CausalContext.of([...observed, dot]) };
 }
 
-/** The delta of one remove: nothing but its own dot, in place of the dots in `observed`. */
+/** The delta of one remove, which removes the dots in `observed` and adds no entry. */
 export function removeDelta<T>(dot: Dot, observed: readonly Dot[]): DotStore<T> {
   return { entries: DotEntries.of<T>([]), context: CausalContext.of([...observed, dot]) };
 }
 
 /**
- * An entry survives if both sides have it, or if one has it and the other has not seen it. What `b` has seen decides on the
- * rest, so a delta costs as much as it names, however large the store is.
+ * An entry survives if both sides have it, or if one side has it and the other has not seen it. Only the dots in the
+ * context of `b` can change `a`, so merging a small delta does not scan the entries of a large store.
  */
 export function mergeStores<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCodec<T>): DotStore<T> {
   const context = a.context.clone();
@@ -44,7 +43,7 @@ export function mergeStores<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCod
   return { entries: seen === null ? mergedEntries(a, b, codec) : withSeen(a, b, { seen, codec }), context };
 }
 
-/** A context of more is that of a state, or of a write that takes away much: then to look at all entries is no more. */
+/** A context with more dots belongs to a full state or to a large remove. Scanning all entries is then no slower. */
 const deltaDotsMax = 64;
 
 function withSeen<T>(
@@ -82,9 +81,9 @@ function mergedEntries<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCodec<T>
 }
 
 /**
- * The same store with its context rounded up: `seen` holds only dots whose effect, if it concerns this key, is
- * already in the store, so for the replicas of this key its contiguous prefixes can replace exceptions (the
- * node-wide clocks of Gonçalves et al. 2015).
+ * Returns the store with fewer gaps in its context. `seen` must contain only dots that are already applied to the store
+ * or that belong to other keys. For the replicas that wrote this key, its contiguous prefixes can then replace the
+ * exceptions (the node-wide clocks of Gonçalves et al. 2015).
  */
 export function compactStore<T>(store: DotStore<T>, seen: CausalContext): DotStore<T> {
   const context = store.context.clone();
@@ -115,7 +114,7 @@ export function encodeStore<T>(w: ByteWriter, store: DotStore<T>, codec: Payload
 export function decodeStore<T>(r: ByteReader, codec: PayloadCodec<T>): DotStore<T> {
   const context = CausalContext.decode(r);
   const entries: DotEntry<T>[] = [];
-  // In order, so none is repeated.
+  // The dots must be strictly ascending, which also rules out duplicates.
   decodeSorted(r, () => {
     const dot = decodeDot(r);
     if (!context.has(dot)) throw new DecodeError(`dot ${dotToText(dot)} is not in its context`);
@@ -147,8 +146,9 @@ function decodeSorted(r: ByteReader, next: () => Dot): readonly Dot[] {
 }
 
 /**
- * One dot names one write, so both payloads are equal, unless a replica id was used twice (a data folder restored
- * from an old copy). Then the larger bytes win everywhere: the fault costs one write and never convergence.
+ * Chooses between two entries with the same dot. Their payloads are equal unless a replica ID was reused (a data
+ * directory restored from an old backup). The larger bytes then win on every replica, so the fault loses one write but
+ * the replicas still converge.
  */
 function agreed<T>(a: DotEntry<T>, b: DotEntry<T>, codec: PayloadCodec<T>): DotEntry<T> {
   if (a.payload === b.payload) return a;

@@ -1,12 +1,12 @@
 import { DecodeError, type ByteReader, type ByteWriter, type ReplicaId } from '@skerry/base';
 
-/** Names one write for ever: the `sequence`-th write (from 1) of a replica. */
+/** Identifies one write permanently, by its writer and the writer's sequence number, which starts at 1. */
 export interface Dot {
   readonly replica: ReplicaId;
   readonly sequence: number;
 }
 
-/** Least length of {@link encodeDot}; bounds what a decoder allocates. */
+/** The minimum length of an encoded dot, which bounds how much a decoder allocates. */
 export const dotBytesMin = 7;
 
 /** By replica, then by sequence. */
@@ -24,7 +24,7 @@ export function dotToText(d: Dot): string {
   return last.text + d.sequence;
 }
 
-/** Successive dots mostly share their replica, so the beginning of the last text is kept. */
+/** Successive dots mostly share their replica, so the last replica's text is cached. */
 let last = { replica: -1, text: '' };
 
 /** Inverse of {@link dotToText}; null for anything else. */

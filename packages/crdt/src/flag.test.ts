@@ -6,7 +6,7 @@ import { isOvertaken, testLaws } from './testing/laws.ts';
 
 const view = (state: Value | null): boolean => flagValue(state) ?? false;
 
-/** Enabled if one enable was not seen by a later disable or delete. */
+/** The flag is enabled if some enable was not seen by a later disable or delete. */
 function model(history: readonly HistoryEntry[]): boolean {
   const disables = ({ request }: HistoryEntry): boolean =>
     request.type === 'delete' || (request.type === 'flag' && request.action === 'disable');

@@ -1,21 +1,22 @@
 /*
- * Stamps, dots, causal contexts and the value types that merge. Values and operations are immutable.
+ * Timestamps, dots, causal contexts and the mergeable value types (CRDTs). Values and operations are immutable.
  *
- * A write's way: `prepareOperation` ties a request to what its writer sees; the operation is made durable and sent;
- * `applyOperation` merges its delta wherever it arrives; `mergeValues` joins whole states. Both answer what they took
- * from sight, for the conflict ledger. The same loss is reported wherever it happens, and again if an operation that
- * lost is delivered again: the ledger tells them apart by the loser's dot and stamp.
+ * A write starts with `prepareOperation`, which turns a request into an operation, based on the state that the writer
+ * sees. The caller persists and replicates the operation, and each replica merges its delta with `applyOperation`.
+ * `mergeValues` merges full states. Both return the values that they discarded, for the conflict ledger. Every replica
+ * reports the same loss, and reports it again if the losing operation is redelivered, so the ledger deduplicates by the
+ * loser's dot and timestamp.
  *
- * The caller's duties:
- * 1. A dot is used for one write, a replica id for one life of one data folder.
- * 2. A foreign stamp is clamped (`clampStamp`) before it is applied for good or observed by a clock. To fix another
- *    stamp is `{ ...operation, stamp }`: nothing else in an operation depends on it.
- * 3. The stamp of a new operation lies above every stamp in the state it was prepared from.
- * 4. `compactValue` is told of dots only that the state holds. Without it, contexts and counters grow with every hole.
- *    It may leave equal states in different bytes; one state exchange levels them.
- * 5. Once tombstones are dropped, `applyOperation` is told which dots have been applied, and a writer sees all that it has written
- *    itself. The state of a region that may not have applied those deletes meets another by `joinValues` (I11).
- * 6. Decoded values are views of the bytes they were decoded from.
+ * The caller must follow these rules:
+ * 1. Use each dot for one write, and each replica ID for one incarnation of one data directory.
+ * 2. Clamp another node's timestamp (`clampStamp`) before committing it or passing it to a clock. To change a
+ *    timestamp, use `{ ...operation, stamp }`: nothing else in an operation depends on it.
+ * 3. Give a new operation a timestamp above every timestamp in the state that it was prepared from.
+ * 4. Call `compactValue`, or contexts and counters grow with every gap. Pass only dots that the state already reflects.
+ *    Compaction may give equal states different bytes, until one state exchange makes them identical again.
+ * 5. If tombstones are collected, pass the applied dots to `applyOperation`, and let each writer see all of its own
+ *    writes. Use `joinValues` to merge the state of a region that may not have applied the collected deletes (I11).
+ * 6. Do not reuse a buffer after decoding it: decoded values are views of its bytes.
  */
 export {
   clampStamp,

@@ -1,8 +1,8 @@
 import { assert, DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 
 /**
- * A set of non-negative safe integers as sorted, disjoint, non-adjacent inclusive ranges. Its size is that of its
- * holes, not of its members; adding at the end is O(1), elsewhere a binary search and a splice.
+ * A set of non-negative safe integers, stored as sorted, disjoint, non-adjacent inclusive ranges. Its memory grows with
+ * the number of gaps, not of members. Adding at the end is O(1); elsewhere it takes a binary search and a splice.
  */
 export class IntervalSet {
   /** First and last members of range i; `from[i] <= to[i]` and `to[i] + 1 < from[i + 1]`. */
@@ -19,7 +19,7 @@ export class IntervalSet {
     return this.#to.at(-1) ?? 0;
   }
 
-  /** False if `n` was already there. */
+  /** Returns false if `n` was already a member. */
   add(n: number): boolean {
     const last = this.#to.length - 1;
     if (last >= 0 && this.#to[last] === n - 1 && Number.isSafeInteger(n)) this.#to[last] = n;
@@ -34,7 +34,7 @@ export class IntervalSet {
       from,
       to,
     });
-    // First range that touches or follows `from`, and first that lies wholly behind `to` with a hole between.
+    // The ranges from `first` to `end - 1` overlap or adjoin the new range, and are merged with it.
     let first = this.#rangeAtOrBefore(from);
     if (first < 0 || (this.#to[first] as number) + 1 < from) first++;
     const end = this.#rangeAtOrBefore(to + 1) + 1;
@@ -72,7 +72,7 @@ export class IntervalSet {
     return rest;
   }
 
-  /** True if every member of `from` to `to` is there. */
+  /** True if every integer from `from` to `to`, inclusive, is a member. */
   hasRange(from: number, to: number): boolean {
     const i = this.#rangeAtOrBefore(from);
     return i >= 0 && to <= (this.#to[i] as number);
@@ -87,12 +87,12 @@ export class IntervalSet {
     return this.#from[0] === from ? (this.#to[0] as number) : null;
   }
 
-  /** How many ranges, which is what the set costs. */
+  /** The number of ranges, which determines the set's memory use. */
   get rangeCount(): number {
     return this.#from.length;
   }
 
-  /** How many members. */
+  /** The number of members. */
   get size(): number {
     let size = 0;
     for (let i = 0; i < this.#from.length; i++) size += (this.#to[i] as number) - (this.#from[i] as number) + 1;
@@ -111,7 +111,7 @@ export class IntervalSet {
     return copy;
   }
 
-  /** A count, then per range its distance from the one before and its length: one encoding per set. */
+  /** The canonical encoding: a count, then each range's distance from the previous range and its length. */
   encode(w: ByteWriter): void {
     w.varint(this.#from.length);
     let previous = 0;

@@ -5,7 +5,7 @@ import { CausalContext, joinValues, stampZero, type RegisterState, type Side } f
 
 const replica = replicaId(1);
 
-/** The n-th write, which is the n-th by its stamp, too; or what is left of it. */
+/** The write with the n-th dot and the n-th timestamp, or its tombstone if `isAlive` is false. */
 function write(n: number, isAlive = true): RegisterState {
   const value = isAlive ? Uint8Array.of(n) : null;
   return {

@@ -6,30 +6,31 @@ import { describe, type Part } from './types/registry.ts';
 import { isLiving, mergeValues, partOf, valueStamp, type Discarded, type Value } from './value.ts';
 import type { Operation } from './operation.ts';
 
-/** What one region knows of a key. */
+/** One region's state of a key, as input to {@link joinValues}. */
 export interface Side {
-  /** null: it has none, or has forgotten what a delete left. */
+  /** Null if the region never had the key, or has collected its tombstone. */
   readonly value: Value | null;
-  /** Every write of which it knows how it stands, of this key and others. */
+  /** The dots of all writes, to any key, whose outcome the region knows. */
   readonly seen: CausalContext;
-  /** It has forgotten no delete above this stamp. */
+  /** The highest timestamp of a tombstone that the region has collected. */
   readonly collected: Stamp;
 }
 
 export interface Joined {
-  /** null: nothing is left, not even a tombstone. */
+  /** Null if nothing remains, not even a tombstone. */
   readonly state: Value | null;
   readonly discarded: readonly Discarded[];
 }
 
 /**
- * The merge rule: names remember, stamps choose (node-wide clocks, Gonçalves et al. 2015).
+ * Merges two regions' states of a key by their causal contexts (node-wide clocks, Gonçalves et al. 2015).
  *
- * 1. What both have stays.
- * 2. What one has stays if the other has never seen its name. Else the other has seen it go, and it goes here, too.
- * 3. What is left is merged, and stamps choose among registers.
+ * 1. A write that both sides have survives.
+ * 2. A write that only one side has survives if the other has never seen its dot. Otherwise the other side has removed
+ *    it.
+ * 3. The surviving writes merge by their type's rule. Between registers, the later timestamp wins.
  *
- * So neither side needs the tombstones that the other one lacks.
+ * The result is therefore correct even if one side has collected its tombstones.
  */
 export function joinValues(mine: Side, theirs: Side): Joined {
   const discarded: Discarded[] = [];
@@ -40,24 +41,28 @@ export function joinValues(mine: Side, theirs: Side): Joined {
   return { state: merged.state, discarded: [...discarded, ...merged.discarded] };
 }
 
-/** True if the value tells by itself what became of a write of this type. */
+/** True if `value` itself records the outcome of `write`, a write of the given type. */
 export function knowsWrite(value: Value | null, type: Part['type'], write: Dot): boolean {
   const part = partOf(value, type);
   return part !== null && describe(part).knows(part, write);
 }
 
-/** True if the write builds on what was deleted and forgotten where `seen` is applied and `value` is there. */
+/**
+ * True if the operation depends on writes that were deleted and whose tombstone was collected, on a replica that has
+ * applied `seen` and stores `value`.
+ */
 export function isOrphan({ body }: Operation, { value, seen }: Omit<Side, 'collected'>): boolean {
   if (body.type === 'delete') return false;
   return describe(body).isOrphan?.(body, { state: partOf(value, body.type), applied: seen }) === true;
 }
 
 interface Joining {
+  /** True if the value is being received from the other region, false if it is the local value. */
   readonly takes: boolean;
   readonly discarded: Discarded[];
 }
 
-/** The value of `side` without what `other` has seen go. */
+/** The value of `side` without the writes that `other` has removed. */
 function leftBy(other: Side, side: Side, joining: Joining): Value | null {
   const { value } = side;
   if (value === null) return null;
@@ -69,11 +74,15 @@ function leftBy(other: Side, side: Side, joining: Joining): Value | null {
   return parts.length === value.parts.length && parts.every((part, at) => part === value.parts[at]) ? value : { parts };
 }
 
-/** Against a later write of the other side it loses by its stamp, unless that one goes. A delete that is remembered has its say. */
+/**
+ * True if `other` has removed `register` and collected the tombstone. If `other` has a later write or tombstone, the
+ * normal merge decides by timestamp instead, unless `side` has in turn removed that later write.
+ */
 function isGone(register: RegisterState, side: Side, other: Side): boolean {
   if (register.value === null || !other.seen.has(register.dot)) return false;
   const theirs = partOf(other.value, 'register');
-  // It came there when it was gone already, and only took away what it had replaced.
+  // A tombstone with the same dot means that the write was deleted before it reached `other`, where it only removed its
+  // predecessor.
   if (theirs !== null && equalDots(theirs.dot, register.dot))
     return theirs.value === null && equalStamps(theirs.stamp, register.stamp);
   if (theirs !== null && compareStamps(theirs.stamp, register.stamp) > 0) return isGone(theirs, other, side);
@@ -91,13 +100,13 @@ function partLeftBy(other: Side, part: Exclude<Part, RegisterState>, { takes, di
     type.withoutForgotten?.(part, { state, applied: seen, takes }, discarded) ?? type.withoutSeen(part, state, seen);
   if (left.type === 'register' || state !== null || !isOld || (left === part && !isSeen) || !isLiving(left))
     return left;
-  // That an empty set or a counter at zero is there has no name: it goes with the last of what had one.
+  // No dot records that an empty set or a zero counter exists, so the part is deleted together with its last write.
   return isLiving({ ...left, writtenAt: null }) ? left : { ...left, deletedAt: part.writtenAt };
 }
 
 /**
- * False: no forgotten delete is late enough. If the other side has seen these names all the same, they were used twice, by a region that
- * was put back to a backup.
+ * True if a collected tombstone may be late enough to have deleted `part`. If not, and the other side has seen its dots
+ * anyway, a region that was restored from a backup has reused those dots.
  */
 function mayBeForgotten(part: Part, collected: Stamp): boolean {
   return compareStamps(valueStamp({ parts: [part] }), collected) <= 0;

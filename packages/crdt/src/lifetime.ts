@@ -3,9 +3,10 @@ import { mixStamp } from './mixing.ts';
 import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from './stamp.ts';
 
 /**
- * When a value of an observed-remove type was last written and last deleted: two grow-only maxima, so they merge.
- * They decide whether a value without content (an empty set, a disabled flag, a counter after a reset) is there and
- * empty, or deleted; any write with a later stamp, a remove of an element too, makes it exist again, empty. Content that survives a delete, because the delete had not seen it, keeps the value there.
+ * When a value of an observed-remove type was last written and last deleted. Both timestamps merge by maximum. They
+ * decide whether a value without content (an empty set, a disabled flag, a reset counter) exists or is deleted. Any
+ * write after the delete, even the removal of an element, makes the value exist again. Content that the delete had not
+ * seen also keeps the value alive, regardless of these timestamps.
  */
 export interface Lifetime {
   readonly writtenAt: Stamp | null;
@@ -24,7 +25,7 @@ export function mergeLifetimes(a: Lifetime, b: Lifetime): Lifetime {
   return { writtenAt: laterOf(a.writtenAt, b.writtenAt), deletedAt: laterOf(a.deletedAt, b.deletedAt) };
 }
 
-/** True if it was written after it was deleted. */
+/** True if the value was written after its last delete. */
 export function outlivesDelete({ writtenAt, deletedAt }: Lifetime): boolean {
   return writtenAt !== null && (deletedAt === null || compareStamps(writtenAt, deletedAt) > 0);
 }
@@ -44,7 +45,7 @@ export function decodeLifetime(r: ByteReader): Lifetime {
   return { writtenAt, deletedAt: decodeOptionalStamp(r) };
 }
 
-/** The latest write or delete. */
+/** The timestamp of the latest write or delete. */
 export function latestStamp({ writtenAt, deletedAt }: Lifetime): Stamp {
   return laterOf(writtenAt, deletedAt) ?? stampZero;
 }

@@ -14,7 +14,7 @@ import {
 
 const text = (length: number): Uint8Array => utf8Encode('x'.repeat(length));
 
-/** Writes under `limits` until one is refused; which limit refused it and after how many writes. */
+/** Writes under `limits` until a write is refused. Returns the limit that refused it and the number of writes. */
 function firstRefusal(limits: Partial<ValueLimits>, request: (i: number) => WriteRequest): [string, number] {
   let state: Value | null = null;
   let stamp = stampZero;
@@ -40,7 +40,7 @@ describe('limits', () => {
       'valueBytesMax',
       3,
     ]);
-    // An element costs 16 bytes beside its own.
+    // Each element counts as its length plus 16 bytes.
     expect(firstRefusal(bytes, (i) => ({ type: 'set', action: 'add', element: text(i) }))).toEqual([
       'valueBytesMax',
       5,

@@ -1,16 +1,27 @@
-/** Bounds on one key's value. They are checked when a write is prepared; a merge never fails for a limit. */
+/** Limits on one key's value. They are checked when a write is prepared, so a merge never fails because of a limit. */
 export interface ValueLimits {
-  /** Bytes of all content of a value: a register, all siblings, all elements, all chunks of a document. */
+  /**
+   * The total size of a value's content: a register's bytes, all siblings, all elements or all chunks of a document.
+   */
   readonly valueBytesMax: number;
-  /** Concurrent values of a multi-value register; a write beyond it evicts those with the lowest stamps. */
+  /**
+   * Concurrent values of a multi-value register. A write that exceeds the limit evicts the values with the lowest
+   * timestamps.
+   */
   readonly siblingsMax: number;
-  /** Increments of a counter that are kept one by one because no prefix holds them yet (see `compactValue`). */
+  /**
+   * Counter increments that are stored individually, because they are not yet folded into a prefix (see
+   * `compactValue`).
+   */
   readonly unfoldedIncrementsMax: number;
   /** Ranges of dots in a causal context (see `compactValue`). */
   readonly contextRangesMax: number;
   /** Chunks of a document between compactions. */
   readonly documentChunksMax: number;
-  /** Automerge operations in a document's history: what it costs to load, whatever its size (automerge #705). */
+  /**
+   * Automerge operations in a document's history. They, and not the size, determine the cost of a load (automerge
+   * #705).
+   */
   readonly documentOperationsMax: number;
 }
 
@@ -32,7 +43,7 @@ const counted: Readonly<Record<keyof ValueLimits, string>> = {
   documentOperationsMax: 'operations in its history',
 };
 
-/** A write would exceed a limit. An operating failure: the write is refused and leaves no trace. */
+/** A write would exceed a limit. This is an operational error: the write is refused and has no effect. */
 export class LimitError extends Error {
   override readonly name = 'LimitError';
   readonly limit: keyof ValueLimits;

@@ -1,15 +1,16 @@
 import type { Dot } from './dot.ts';
 import type { Stamp } from './stamp.ts';
 
-/** 64 bits in two halves, each an unsigned 32-bit number. */
+/** A 64-bit hash, as two unsigned 32-bit halves. */
 export interface Digest {
   readonly high: number;
   readonly low: number;
 }
 
 /*
- * Two rounds of MurmurHash3's 32-bit mixing (Appleby 2011), side by side: `begin`, then words, then `finishInto`. The digest that
- * is being made stands here, since each write makes two, and an object for each would be most of what they cost.
+ * The state of the digest in progress: two parallel lanes of MurmurHash3's 32-bit mixing (Appleby 2011). Call `begin`,
+ * add words, then call `finishInto`. The state is module-level because each write computes two digests, and allocating
+ * an object for each would dominate their cost.
  */
 
 let high = 0;
@@ -28,7 +29,7 @@ export function add(word: number): void {
   low = stepLow(low, word);
 }
 
-/** A word for each of its UTF-16 units. */
+/** Mixes in one word per UTF-16 code unit. */
 export function addText(text: string): void {
   let ownHigh = high;
   let ownLow = low;
@@ -42,7 +43,7 @@ export function addText(text: string): void {
   low = ownLow;
 }
 
-/** Two words. */
+/** Mixes in a safe integer as two words. */
 export function addNumber(value: number): void {
   addHalves(value | 0, highHalf(value));
 }
@@ -84,7 +85,10 @@ export function finishInto(sum: Uint32Array, sign: 1 | -1): void {
   sum[1] = (sum[1] as number) + sign * avalanche(low ^ count ^ mixed);
 }
 
-/** Of the dot alone. May be asked for while another digest is being made. */
+/**
+ * The digest of a single dot. It does not use the module's state, so it can be called while another digest is in
+ * progress.
+ */
 export function dotDigest({ replica, sequence }: Dot): Digest {
   const words = [replica | 0, Math.floor(replica / 0x1_0000_0000), sequence | 0, Math.floor(sequence / 0x1_0000_0000)];
   let ownHigh = highSeed;

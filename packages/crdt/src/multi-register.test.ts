@@ -9,7 +9,9 @@ function view(state: Value | null): (string | null)[] {
   return (multiRegisterValues(state)?.siblings ?? []).map(({ value }) => utf8Decode(value));
 }
 
-/** Every write that no later write with its reader's context, and no delete, had seen; in order of stamps. */
+/**
+ * The values, in timestamp order, of the writes that neither a delete nor a later write with a read context had seen.
+ */
 function model(history: readonly HistoryEntry[]): (string | null)[] {
   const replaces = ({ request }: HistoryEntry): boolean =>
     request.type === 'delete' || (request.type === 'multiRegister' && request.context !== null);

@@ -18,19 +18,19 @@ import { add } from './mixing.ts';
 import type { Stamp } from './stamp.ts';
 import type { Renaming, Taken, TypeDescription } from './type.ts';
 
-/** The state of a type whose writes stay until one that observed them takes their place, or takes them away. */
+/** The state of an observed-remove type: each write stays until a write that observed it replaces or removes it. */
 export interface StoreState<Name extends string, Payload> extends Lifetime {
   readonly type: Name;
   readonly writes: DotStore<Payload>;
 }
 
-/** What a delete of it saw. */
+/** A delete of such a state, with the dots that it observed. */
 export interface DeletedStore<Name extends string> {
   readonly type: Name;
   readonly observed: readonly Dot[];
 }
 
-/** What types that are kept as such a store have in common. */
+/** The members of `TypeDescription` that all observed-remove types share. */
 type Shared =
   | 'type'
   | 'merge'
@@ -50,6 +50,7 @@ type Shared =
   | 'encodeDeleted'
   | 'decodeDeleted';
 
+/** Implements the common part of `TypeDescription` for a type whose state is a `DotStore`. */
 export function observedRemove<Name extends string, Payload>(
   type: Name,
   codec: PayloadCodec<Payload>,
@@ -90,7 +91,9 @@ export function observedRemove<Name extends string, Payload>(
   };
 }
 
-/** Of writes that name what they observed in `observed`. */
+/**
+ * Implements further members of `TypeDescription` for types whose writes list the dots that they replace in `observed`.
+ */
 export function observing<Name extends string, Write extends { readonly observed: readonly Dot[] }>(
   type: Name,
 ): Pick<
@@ -110,7 +113,7 @@ export function observing<Name extends string, Write extends { readonly observed
 
 export function mixStore(state: Lifetime & { readonly writes: DotStore<unknown> }): void {
   mixLifetime(state);
-  // In any order of the entries: sums of digests.
+  // The entries' digests are added up, so their order does not matter.
   const { high, low } = state.writes.entries.digest;
   add(high);
   add(low);
@@ -128,6 +131,7 @@ export function isStoreSeen({ writes }: { readonly writes: DotStore<unknown> }, 
   return seen.covers(writes.context);
 }
 
+/** Drops the entries that the local replica has removed: their dots are in `seen`, but its store `own` lacks them. */
 export function storeWithoutSeen<T>(store: DotStore<T>, own: DotStore<T> | null, seen: CausalContext): DotStore<T> {
   let { entries } = store;
   for (const { dot } of store.entries.values()) {
@@ -137,12 +141,15 @@ export function storeWithoutSeen<T>(store: DotStore<T>, own: DotStore<T> | null,
   return entries === store.entries ? store : { entries, context: store.context };
 }
 
-/** Somebody observed `copy`, which is not applied itself, and `first`, the other copy of its write, is still there. */
+/**
+ * True if a write has replaced `copy`, the unapplied duplicate of a retried write, while the original `first` is still
+ * live.
+ */
 export function wasReplaced({ writes }: { readonly writes: DotStore<unknown> }, copy: Dot, first: Dot): boolean {
   return writes.context.has(copy) && writes.entries.has(dotToText(first));
 }
 
-/** In order and each once. */
+/** Adds `one` to `dots`, keeping them sorted and unique. */
 export function including(dots: readonly Dot[], one: Dot): readonly Dot[] {
   return dots.some((dot) => equalDots(dot, one)) ? dots : [...dots, one].sort(compareDots);
 }

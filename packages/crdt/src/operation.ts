@@ -11,20 +11,21 @@ import { mergeValues, partOf, type Discarded, type MergeResult, type Value } fro
 
 export type OperationBody = TypedWrite | DeleteOperation;
 
-/** The operation form of a write: what is replicated. `prepareOperation` makes it from the state that the writer saw. */
+/** A write in the form in which it is replicated. `prepareOperation` creates it from the state that the writer saw. */
 export interface Operation {
   readonly dot: Dot;
-  /** Only here and never inside the body, so that a leader can fix another one: `{ ...operation, stamp }`. */
+  /** The body never contains the timestamp, so that a leader can replace it with `{ ...operation, stamp }`. */
   readonly stamp: Stamp;
   readonly body: OperationBody;
 }
 
 /**
- * Applies an operation by merging its delta (Almeida, Shoker and Baquero 2018), so that operations and states mix
- * freely and a duplicate changes nothing. Operations of a key should arrive in causal order; one that comes early is
- * not lost and not counted twice, but until the rest is there the state may show what no replica ever showed.
- * `applied`: the dots whose writes, of any key, have been here already. Where tombstones are dropped, a counter needs them to tell
- * what it does not know yet from what it has forgotten.
+ * Applies an operation by merging its delta (Almeida, Shoker and Baquero 2018), so operations and states can be mixed
+ * freely, and a duplicate changes nothing.
+ * A key's operations should arrive in causal order. An early operation is neither lost nor counted twice, but until its
+ * predecessors arrive, the state may show a value that no replica ever had.
+ * `applied` has the dots, of any key, that this replica has already applied. If tombstones are collected, a counter
+ * needs them to distinguish increments that have not arrived yet from those that were deleted.
  */
 export function applyOperation(state: Value | null, op: Operation, applied: CausalContext | null = null): MergeResult {
   const whole = operationDelta(op);
@@ -40,7 +41,7 @@ export function applyOperation(state: Value | null, op: Operation, applied: Caus
 
 const nothingDiscarded: readonly Discarded[] = [];
 
-/** Nearly every write is a register in place of the one that its writer saw, which leaves nothing to merge. */
+/** Detects the fast path: nearly every write replaces the register that its writer saw, and then needs no merge. */
 function isOverwrite({ parts }: Value, state: Value | null): boolean {
   if (parts.length !== 1 || state?.parts.length !== 1) return false;
   const write = parts[0] as Part;
@@ -54,7 +55,7 @@ export function operationDelta({ body, dot, stamp }: Operation): Value {
   return { parts: [describe(body).delta(body, dot, stamp)] };
 }
 
-/** What is left of the delta where these dots have been. */
+/** Removes from the delta whatever this replica has already deleted, as `applied` shows. Adds the losses to `gone`. */
 function arriving(
   delta: Value,
   { state, applied }: { readonly state: Value | null; readonly applied: CausalContext },
@@ -75,8 +76,8 @@ function lossesOf(body: TypedWrite, before: Value, after: Value): readonly Disca
 }
 
 /**
- * The same operation with copies of what stays in the state: a view would keep all that was decoded with it in memory, for as
- * long as the state is kept decoded.
+ * Returns the operation with copies of the bytes that the state retains. A view would keep the entire input buffer in
+ * memory for as long as the decoded state is cached.
  */
 export function withOwnBytes(op: Operation): Operation {
   const { body } = op;
@@ -84,7 +85,10 @@ export function withOwnBytes(op: Operation): Operation {
   return own === body ? op : { ...op, body: own };
 }
 
-/** The operation as it is promoted where the committed value is `state`, which its writer may have seen more than. */
+/**
+ * Adjusts a pending write for its promotion onto the committed value `state`. Its writer may have seen other pending
+ * writes that `state` lacks.
+ */
 export function confirmOperation(op: Operation, state: Value | null): Operation {
   const { body } = op;
   if (body.type === 'delete') return op;
@@ -92,12 +96,12 @@ export function confirmOperation(op: Operation, state: Value | null): Operation 
   return confirmed === body ? op : { ...op, body: confirmed };
 }
 
-/** The generation of a counter's increment in `value`; null: it is not known any more. */
+/** The generation of a counter increment in `value`; null if `value` no longer has the increment. */
 export function generationOf(value: Value | null, increment: Dot): number | null {
   return generationHolding(partOf(value, 'counter'), increment);
 }
 
-/** The effects that it takes away or takes the place of. */
+/** The writes that the operation removes or replaces. */
 export function takenAway(body: OperationBody): Taken {
   if (body.type !== 'delete') return describe(body).takes(body);
   const taken = body.parts.map((part) => describe(part).takenBy(part));
@@ -105,8 +109,8 @@ export function takenAway(body: OperationBody): Taken {
 }
 
 /**
- * What is left of a write that was taken away before it came: a delete of what it took away itself, since whoever took it away
- * names it alone. null: nothing.
+ * The remaining effect of a write that was removed before it arrived: a delete of the writes that it replaced. This is
+ * needed because its remover lists only this write, not its predecessors. Returns null if no effect remains.
  */
 export function leftOf(op: Operation): Operation | null {
   const { dot, body } = op;
@@ -117,26 +121,35 @@ export function leftOf(op: Operation): Operation | null {
 }
 
 /**
- * Of a write that comes where its key was deleted and forgotten. One that only takes away makes no key there, as it would
- * not if the tombstone were still in place.
+ * Adapts a write to a key whose tombstone was collected. A write that only removes content becomes a delete, so that it
+ * does not recreate the key. It would not have done so with the tombstone in place either.
  */
 export function withoutKey(body: OperationBody): OperationBody {
   const deleted = body.type === 'delete' ? null : (describe(body).asDelete?.(body) ?? null);
   return deleted === null ? body : { type: 'delete', parts: [deleted] };
 }
 
-/** Somebody observed the copy `op`, which is not applied itself, and `first`, the other copy of its write, is still there. */
+/**
+ * True if a write has replaced this operation, the unapplied duplicate of a retried write, while the original `first`
+ * is still live.
+ */
 export function copyWasReplaced(value: Value, { dot, body }: Operation, first: Dot): boolean {
   const part = body.type === 'delete' ? null : partOf(value, body.type);
   return part !== null && describe(part).copies?.wasReplaced(part, dot, first) === true;
 }
 
-/** The same write, in place of `first` too; null: of a type whose writes replace none, or replace by stamp. */
+/**
+ * Returns the write, changed to replace `first` too. Returns null if writes of its type replace nothing, or replace by
+ * timestamp.
+ */
 export function observing(body: OperationBody, first: Dot): OperationBody | null {
   return body.type === 'delete' ? null : (describe(body).copies?.observing(body, first) ?? null);
 }
 
-/** Writes are told apart by the place of their type. The delete came after six of them. */
+/**
+ * A write's tag is the index of its type in `valueTypes`. Delete took tag 6 after the first six types, so later types
+ * add 1.
+ */
 const deleteTag = 6;
 
 export function encodeOperation(w: ByteWriter, { dot, stamp, body }: Operation): void {

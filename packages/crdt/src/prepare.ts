@@ -8,13 +8,15 @@ import type { Home, Writer } from './type.ts';
 import { describe, describedByCode, type TypedRequest, type ValueType } from './types/registry.ts';
 import { partOf, valueType, visiblePart, type Value } from './value.ts';
 
-/** A user's write, before it is tied to what the writer saw. */
+/** A user's write, before `prepareOperation` binds it to the state that the writer saw. */
 export type WriteRequest = TypedRequest | { readonly type: 'delete' };
 
-/** What an update may ask for: a register has writes of its own. */
+/** The requests that an update command can carry. Registers have their own commands. */
 export type UpdateRequest = Exclude<TypedRequest, { readonly type: 'register' }>;
 
-/** A write of a type that the key does not have. An operating failure: the write is refused and leaves no trace. */
+/**
+ * The write's type differs from the key's type. This is an operational error: the write is refused and has no effect.
+ */
 export class WrongTypeError extends Error {
   override readonly name = 'WrongTypeError';
   readonly requested: ValueType;
@@ -28,18 +30,19 @@ export class WrongTypeError extends Error {
 }
 
 export interface WriteIdentity {
-  /** Not used before. */
+  /** Must not have been used before. */
   readonly dot: Dot;
-  /** Above every stamp in the state. */
+  /** Must be above every timestamp in the state. */
   readonly stamp: Stamp;
   readonly limits?: ValueLimits;
-  /** Of a consistent write: the region that makes it. */
+  /** The region that makes the write. Only consistent writes have it. */
   readonly home?: Home;
 }
 
 /**
- * The operation for `request` by a writer who sees `state`: it carries what the merge will need to know of that state.
- * Null if there is nothing to do (an element to remove that is not there); its dot may then be used for another write.
+ * Turns `request` into an operation, which carries what the merge needs to know about `state`, the value that the
+ * writer sees. Returns null if there is nothing to do, such as removing an absent element. The dot can then be used for
+ * another write.
  * @throws WrongTypeError, LimitError, RangeError (an amount that is not a safe integer)
  */
 export function prepareOperation(
@@ -65,7 +68,7 @@ export function decodeRequest(r: ByteReader): UpdateRequest {
   return describedByCode(code).decodeRequest(r, code) as UpdateRequest;
 }
 
-/** True if a write is to be answered with what is there instead: less than it would take. */
+/** True if the write must be refused and return the current value, because it would take more than is available. */
 export function isRefused(
   state: Value | null,
   request: TypedRequest,
@@ -74,14 +77,16 @@ export function isRefused(
   return describe(request).refuses?.(partOf(state, request.type), request, { dot, limits, home }) ?? false;
 }
 
-/** What a region does by itself when another one has written a value of this type; null: nothing. */
+/**
+ * The write that a region makes automatically after another region has written `value`; null if its type needs none.
+ */
 export function reactionTo(value: Value): UpdateRequest | null {
-  // Nearly all values are of a type that has none, and need not be looked into.
+  // Most types have no reaction, so avoid computing the visible part for them.
   const part = value.parts.some((one) => describe(one).reaction !== undefined) ? visiblePart(value) : null;
   return part === null ? null : ((describe(part).reaction as UpdateRequest | undefined) ?? null);
 }
 
-/** True for types that only a region as a whole can write, through its log. */
+/** True for types that can be written only through the region's Raft log, and never by a quorum-less write. */
 export function needsQuorum(type: ValueType): boolean {
   return describe({ type }).reaction !== undefined;
 }

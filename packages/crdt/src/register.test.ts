@@ -24,7 +24,7 @@ function view(state: Value | null): string | null {
   return bytes === null ? null : utf8Decode(bytes);
 }
 
-/** The write with the highest stamp, whatever the order of arrival. */
+/** The write with the highest timestamp wins, regardless of the order of arrival. */
 function model(history: readonly HistoryEntry[]): string | null {
   const last = [...history].sort((a, b) => compareStamps(a.operation.stamp, b.operation.stamp)).at(-1);
   return last?.request.type === 'register' ? utf8Decode(last.request.value) : null;

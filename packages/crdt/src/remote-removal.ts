@@ -13,17 +13,18 @@ import { describe, type DeletedPart, type Part } from './types/registry.ts';
 import { isLiving, valueStamp, visiblePart, type Value } from './value.ts';
 
 export interface Remover {
-  /** The dot of the operations. The caller replaces it with one dot for each. */
+  /** A placeholder dot for the operations. The caller replaces it with a distinct dot for each. */
   readonly dot: Dot;
-  /** True for a write that must stay. */
+  /** True for a write of the local region, which must not be removed. */
   readonly isLocal: (dot: Dot) => boolean;
 }
 
 type IsLocal = Remover['isLocal'];
 
 /**
- * The operations that repeat a delete, `remove`, `disable` or `reset` for the remote writes in `value` only. They name what they remove,
- * and have the lowest timestamp after the value's. A write that `value` lacks therefore survives them, however late they are applied.
+ * The operations that repeat a delete, `remove`, `disable` or `reset`, but only for the remote writes in `value`. They
+ * list the dots that they remove, and have the lowest timestamp above the value's. A write that `value` lacks therefore
+ * survives them, however late they are applied.
  */
 export function prepareRemoteRemoval(value: Value, request: WriteRequest, { dot, isLocal }: Remover): Operation[] {
   const stamp = stampAfter(valueStamp(value), 0, replicaId(0));
@@ -60,7 +61,7 @@ function removalIn(part: Part | null, request: WriteRequest, isLocal: IsLocal): 
   return observed.length === 0 ? null : { type: 'set', action: 'remove', observed };
 }
 
-/** What a delete of a living part's remote writes names; null if it has none. */
+/** The delete of a live part's remote writes; null if it has none. */
 function remoteIn(part: Part, isLocal: IsLocal): DeletedPart | null {
   if (!hasLocalWrite(part, isLocal)) return describe(part).observe(part);
   switch (part.type) {
@@ -86,7 +87,7 @@ function remoteIn(part: Part, isLocal: IsLocal): DeletedPart | null {
 
 function hasLocalWrite(part: Part, isLocal: IsLocal): boolean {
   if (part.type === 'counter') return generationsIn(part, isLocal).some((generation) => generation.isLocal);
-  // A region opens an empty account by itself when another region's account arrives.
+  // Ignore empty accounts: a region opens one automatically when another region's account arrives.
   if (part.type === 'boundedCounter')
     return sortedEntries(part.writes).some(({ dot, payload }) => payload.account.left > 0n && isLocal(dot));
   return describe(part).dots(part).some(isLocal);

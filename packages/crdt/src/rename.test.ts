@@ -35,7 +35,7 @@ function applied(state: Value | null, ...ops: readonly Operation[]): Value | nul
 }
 
 describe('a dot that stands for another one', () => {
-  // The copy at replica 8 is folded into a prefix, or is not.
+  // The duplicate at replica 8 is folded into a prefix in one case, and not in the other.
   it.each([{ sequence: 1 }, { sequence: 5 }])(
     'a reset that saw copy $sequence takes away the first one, and nothing else',
     ({ sequence }) => {
@@ -62,7 +62,7 @@ describe('a dot that stands for another one', () => {
         );
         const after = applied(promoted, aliases.rename(reset));
         expect(counterTotal(after)).toBe(11n);
-        // Late copies of what was reset change nothing.
+        // Increments that were reset change nothing if they are redelivered.
         expect(counterTotal(applied(after, other, made(null, add(amount), first)))).toBe(11n);
         aliases.delete(copy.dot);
         expect(counterTotal(applied(promoted, aliases.rename(reset)))).toBe(11n + BigInt(amount));

@@ -5,7 +5,10 @@ import type { Operation, OperationBody } from './operation.ts';
 import type { DotAlias, Renaming } from './type.ts';
 import { describe } from './types/registry.ts';
 
-/** Aliases by the dot that they stand for. */
+/**
+ * Maps the dots of duplicate writes to the dots of their originals (see `DotAlias`), and rewrites operations
+ * accordingly.
+ */
 export class DotAliases implements Renaming {
   readonly #byReplica: Map<ReplicaId, Map<number, DotAlias>> = new Map();
 
@@ -33,12 +36,12 @@ export class DotAliases implements Renaming {
     for (const known of this.#byReplica.values()) yield* known.values();
   }
 
-  /** The same operation, naming what it observed as everybody else does. */
+  /** Returns the operation with each duplicate's dot that it observed replaced by the original's. */
   rename(op: Operation): Operation {
     return this.isEmpty ? op : { ...op, body: this.#body(op.body) };
   }
 
-  /** The context, with the dots beside it that those in it are known as. */
+  /** Returns the context, plus the original's dot for each duplicate's dot in it. */
   renameContext(context: CausalContext): CausalContext {
     const renamed = context.clone();
     for (const { from, to } of this.all()) if (context.has(from)) renamed.add(to);

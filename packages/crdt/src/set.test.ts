@@ -9,7 +9,7 @@ function view(state: Value | null): (string | null)[] {
   return (setValues(state) ?? []).map(utf8Decode);
 }
 
-/** An element is there if one of its adds was not seen by a later remove of it, nor by a delete. */
+/** An element is in the set if one of its adds was seen neither by a later remove of that element nor by a delete. */
 function model(history: readonly HistoryEntry[]): (string | null)[] {
   const elements = new Set<string | null>();
   for (const entry of history) {

@@ -11,18 +11,22 @@ import type { Part } from './types/registry.ts';
 import { partOf, type Discarded, type Value } from './value.ts';
 
 /*
- * A stale write was applied in one place although it was never committed. Its writer has skipped its dot, which other replicas therefore
- * count as seen. A join drops the write, but would not bring back the values that it replaced, so this file restores them from the other
- * side. If the write was committed after all, the other side has replaced those values too, and there is nothing to restore.
+ * A stale write is one that a replica applied although it was never committed. Its writer has skipped its dot, which
+ * other replicas therefore count as seen. A join drops the write, but would not bring back the values that it replaced,
+ * so this file restores them from the other side. If the write was committed after all, the other side has replaced
+ * those values too, and there is nothing to restore.
  */
 
-/** A writer skips at least this many dots at once: far more than the writes in the uncommitted entries of one leader. */
+/**
+ * A writer skips at least this many consecutive dots: far more than the writes in the uncommitted entries of one
+ * leader.
+ */
 export const skippedDotsMin: number = 2 ** 24;
-/** So many dots after a stale one are certain to be skipped too. */
+/** At least this many dots after a stale dot are skipped too. */
 const skippedAfter = skippedDotsMin / 2;
 
 export interface StaleCheck {
-  /** The dots that the value's own replica has applied. It leaves out those that it does not know to be committed. */
+  /** The dots that the value's own replica has applied and knows to be committed. */
   readonly confirmed: CausalContext;
   /** The value of the other side of a join, and the dots that this side has applied. */
   readonly other: Value | null;
@@ -31,7 +35,7 @@ export interface StaleCheck {
   readonly discarded: Discarded[];
 }
 
-/** Returns the value with all that its stale writes have replaced and the other side still has. */
+/** Returns the value with the writes restored that its stale writes replaced and that the other side still has. */
 export function undoStaleWrites(value: Value | null, check: StaleCheck): Value | null {
   if (value === null) return null;
   const parts = value.parts.map((part) => {
@@ -65,7 +69,7 @@ function undoIn(part: Part, otherPart: Part, check: StaleCheck): Part {
     case 'multiRegister':
       return { ...part, writes: restored(part.writes, other(part).writes, { check }) };
     case 'boundedCounter':
-      // The write has replaced the account of a log that has ended, and such an account is dropped anyway.
+      // The stale write replaced the account of a region log that has ended, and such an account is dropped anyway.
       return part;
   }
 }
@@ -77,7 +81,10 @@ function staleEntries<T>(store: DotStore<T>, other: DotStore<T>, check: StaleChe
     .filter(({ dot }) => (mayBeStale(dot, check) || mayBeStale(dot, ofKey)) && !other.entries.has(dotToText(dot)));
 }
 
-/** By default, a write may replace any entry. */
+/**
+ * Restores the entries of `other` that a stale write in `store` may have replaced. By default, a write may replace any
+ * entry.
+ */
 function restored<T>(
   store: DotStore<T>,
   other: DotStore<T>,
@@ -85,7 +92,8 @@ function restored<T>(
 ): DotStore<T> {
   const stale = staleEntries(store, other, check);
   if (stale.length === 0) return store;
-  // The result may meet the stale write again before its replica has seen the skipped dots, so the key remembers them.
+  // The result may be merged with the stale write again before its replica has seen the skipped dots, so add them to
+  // the key's context.
   const context = store.context.clone();
   for (const { dot } of stale) context.addRange(dot.replica, dot.sequence, dot.sequence + skippedAfter);
   let { entries } = store;

@@ -24,7 +24,7 @@ const stamps: fc.Arbitrary<Stamp> = fc.record({
   counter: fc.oneof(fc.integer({ min: 0, max: stampCounterMax }), fc.constantFrom(0, stampCounterMax)),
   replica: fc.oneof(replicas, fc.constantFrom(0, 1, 2).map(replicaId)),
 });
-/** Stamps that leave room above: what is admitted after clamping. */
+/** Timestamps below the maximum, like all that pass clamping. */
 const admitted = stamps.filter(({ wallMs }) => wallMs < stampWallMsMax);
 
 function bytesOf(stamp: Stamp): Uint8Array {

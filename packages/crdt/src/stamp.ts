@@ -19,7 +19,7 @@ export const stampCounterMax: number = 2 ** 16 - 1;
 /** Length of {@link encodeStamp}. */
 export const stampBytes = 14;
 
-/** Below every stamp that a clock issues. */
+/** Lower than every timestamp that a clock issues. */
 export const stampZero: Stamp = { wallMs: 0, counter: 0, replica: 0 as ReplicaId };
 
 export function compareStamps(a: Stamp, b: Stamp): number {
@@ -41,7 +41,7 @@ export function encodeStamp(w: ByteWriter, s: Stamp): void {
   w.u48(s.wallMs).u16(s.counter).u48(s.replica);
 }
 
-/** Every 14 bytes are a stamp. */
+/** Any 14 bytes are a valid timestamp. */
 export function decodeStamp(r: ByteReader): Stamp {
   const wallMs = r.u48();
   const counter = r.u16();
@@ -58,7 +58,7 @@ export function stampToText(s: Stamp): string {
   return String.fromCharCode(...units);
 }
 
-/** The text that is being made. Every response has a version, and `toString(16)` of a 48-bit number is slow. */
+/** A reused buffer for `stampToText`. Every response has a version, and `toString(16)` of a 48-bit number is slow. */
 const units: number[] = Array.from({ length: 2 * stampBytes }, () => 0);
 
 function putHex(value: number, start: number, end: number): void {
@@ -77,7 +77,7 @@ export function stampFromText(t: string): Stamp | null {
   return wallMs < 0 || counter < 0 || replica < 0 ? null : { wallMs, counter, replica: replica as ReplicaId };
 }
 
-/** Of lower-case digits; -1 if others are among them. Clients do this for every answer. */
+/** Parses lower-case hex digits, and returns -1 on any other character. Clients call this for every response. */
 function hexNumber(text: string, start: number, end: number): number {
   let value = 0;
   for (let i = start; i < end; i++) {
@@ -90,11 +90,11 @@ function hexNumber(text: string, start: number, end: number): number {
 }
 
 /**
- * The reading of `replica` that follows `floor`: at `nowMs` if that is later, else the next counter of the floor's
- * millisecond. A counter that overflows carries into `wallMs`. The counter moves on even where a larger replica id
- * would suffice, so that (wallMs, counter) keeps Lamport's clock condition by itself.
- *
- * A `nowMs` with a fraction, before 1970 or past 48 bits is brought into range: a broken clock must not stop a node.
+ * The next timestamp of `replica` after `floor`: at `nowMs` if that is later, otherwise with the next counter in the
+ * floor's millisecond. A counter overflow carries into `wallMs`. The counter advances even if a larger replica ID would
+ * suffice, so that (`wallMs`, `counter`) satisfies Lamport's clock condition by itself.
+ * A `nowMs` that is fractional, before 1970 or beyond 48 bits is brought into range, because a broken clock must not
+ * stop a node.
  */
 export function stampAfter(floor: Stamp, nowMs: number, replica: ReplicaId): Stamp {
   if (Number.isNaN(nowMs) || !(replica >= 0 && replica <= replicaIdMax))
@@ -102,18 +102,18 @@ export function stampAfter(floor: Stamp, nowMs: number, replica: ReplicaId): Sta
   const wallMs = Math.min(Math.max(Math.floor(nowMs), 0), stampWallMsMax);
   if (wallMs > floor.wallMs) return { wallMs, counter: 0, replica };
   if (floor.counter < stampCounterMax) return { wallMs: floor.wallMs, counter: floor.counter + 1, replica };
-  // Only an unclamped stamp of a foreign clock gets here; whoever admits stamps clamps them first (clampStamp).
+  // Only an unclamped timestamp from another node can fail this check. Callers must use `clampStamp` first.
   assert(floor.wallMs < stampWallMsMax, 'the clock is exhausted', { wallMs: floor.wallMs, counter: floor.counter });
   return { wallMs: floor.wallMs + 1, counter: 0, replica };
 }
 
 /**
- * The final stamp of a write, at most `limitMs` whatever the writer's clock said, so that one write from
- * a clock in the future cannot win for ever. `floor` is the last result for the same replica (null for the first):
- * the result lies above it, which keeps the order of that replica's writes when several are clamped to one limit.
- *
- * Order beats the limit: where the floor already lies at or above the limit (65,536 clamped writes in one
- * millisecond, or a new leader whose clock is behind), the result exceeds it by what the order needs and no more.
+ * The final timestamp of a write, capped at `limitMs`, so that a write from a clock that is far ahead cannot win
+ * forever. `floor` is the previous result for the same replica, or null. The result is above it, which preserves the
+ * order of that replica's writes when several are clamped to the same limit.
+ * Order takes precedence over the limit. If `floor` is already at or above the limit (after 65,536 clamped writes in
+ * one millisecond, or under a new leader whose clock is behind), the result exceeds the limit by the smallest possible
+ * amount.
  */
 export function clampStamp(stamp: Stamp, limitMs: number, floor: Stamp | null): Stamp {
   const limit = Math.min(Math.max(Math.floor(limitMs), 0), stampWallMsMax);

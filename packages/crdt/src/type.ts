@@ -6,147 +6,189 @@ import type { Stamp } from './stamp.ts';
 
 /** Why a merge discarded something. */
 export type DiscardReason =
-  /** A register write with a later stamp won, and its writer had not seen the loser. */
+  /** A register write with a later timestamp won, and its writer had not seen the loser. */
   | 'laterStamp'
   /** The key is visible as another type. */
   | 'otherType'
   /** A multi-value register was at its limit of siblings. */
   | 'siblingLimit'
-  /** A document was deleted while this change to it was on its way. */
+  /** The document was deleted concurrently with this change. */
   | 'documentDeleted';
 
-/** What a merge took from sight, for the conflict ledger: enough to list, explain and restore it. */
+/** A value that a merge discarded, with enough detail for the conflict ledger to list, explain and restore it. */
 export interface Loss<State> {
   readonly reason: DiscardReason;
-  /** The loser in state form; `{ parts: [loser] }` is a value again. A register of null is a delete that lost. */
+  /**
+   * The state that lost; `{ parts: [loser] }` is a valid `Value`. A register with a null value is a delete that lost.
+   */
   readonly loser: State;
   readonly stamp: Stamp;
-  /** Stamp of what is visible instead. */
+  /** The timestamp of the value that is visible instead. */
   readonly winnerStamp: Stamp;
 }
 
-/** Increments of a counter that are summed up: all of a replica's generation up to a sequence. */
+/** A folded prefix of counter increments: all increments of one generation of a replica, up to the sequence `upTo`. */
 export interface IncrementSum {
   readonly replica: ReplicaId;
   readonly generation: number;
   readonly upTo: number;
 }
 
-/** The effects that a write takes away or takes the place of. Which dots a sum is made of is not known any more. */
+/**
+ * The writes that another write removes or replaces. `sums` has folded counter increments, whose individual dots are
+ * unknown.
+ */
 export interface Taken {
   readonly dots: readonly Dot[];
   readonly sums?: readonly IncrementSum[];
 }
 
 /**
- * A dot that takes no effect of its own, because its write is a second copy of another one: a client's retry that a second
- * node accepted. Whoever observed `from` observed the write that is known as `to`.
+ * Maps a duplicate write to its original. A duplicate arises when a client retries a write and a second node accepts it
+ * under a new dot. The duplicate `from` has no effect itself, and an operation that observed it counts as having
+ * observed the original `to`.
  */
 export interface DotAlias {
   readonly from: Dot;
   readonly to: Dot;
-  /** What the write adds, if it is a counter's increment. */
+  /** The amount that the write adds, if it is a counter increment. */
   readonly amount: bigint;
-  /** Of an increment: the generations that both are known in; null: `to` is forgotten. 0 for any other write. */
+  /**
+   * For an increment, the generations of both dots; `to` is null if the original was reset and collected. Both are 0
+   * for other writes.
+   */
   readonly generations: { readonly from: number; readonly to: number | null };
 }
 
-/** Tells what dots are known as. */
+/** Replaces the dots of duplicate writes with the dots of their originals. */
 export interface Renaming {
   dot(dot: Dot): Dot;
-  /** In order and each once, as both copies may have been observed. */
+  /** The result is sorted and deduplicated, because both the duplicate and the original may have been observed. */
   dots(dots: readonly Dot[]): readonly Dot[];
   of(replica: ReplicaId): Iterable<DotAlias>;
 }
 
-/** Who writes, and under which name. */
+/** The identity and limits with which a write is prepared. */
 export interface Writer {
   readonly dot: Dot;
   readonly limits: ValueLimits;
-  /** Of a write that the region makes as a whole, through its log: `dot` names that. */
+  /** Present for a consistent write, whose `dot.replica` is then the ID of the region's log. */
   readonly home?: Home;
 }
 
+/** The region that makes a consistent write, and its view of the other regions' logs. */
 export interface Home {
   readonly region: string;
-  /** The log has ended, or its region was evicted: nothing more comes of it. */
+  /** True if no more writes are expected from the log, because it has ended or its region was evicted. */
   isGone(log: ReplicaId): boolean;
-  /** The log is gone only because its region was evicted, and that region may rejoin. Absent: none does. */
+  /** True if the log is gone only because its region was evicted, so that the region may rejoin. Defaults to false. */
   mayReturn?(log: ReplicaId): boolean;
 }
 
-/** What a replica knows of a part that arrives: its own, and every dot that it has applied, of any key. */
+/** The replica that receives a part: its own state of that part, and all dots that it has applied, of any key. */
 export interface Receiver<State> {
   readonly state: State | null;
   readonly applied: CausalContext;
 }
 
-/** The other side of a join. `takes`: the part comes to it; else its own state is given to the part's replica. */
+/**
+ * The other side of a join. `takes` is true if that side receives the part, and false if the part's replica receives
+ * that side's state.
+ */
 export interface Joining<State> extends Receiver<State> {
   readonly takes: boolean;
 }
 
 /**
- * All that the store has to know of one type of value: one file in `types/` describes it, and one line in `types/registry.ts`
- * makes it known. Values, writes and what deletes saw are immutable, and carry the name of their type as `type`.
- *
- * `State`: what a replica keeps. `Write`: what is replicated. `Request`: what a user asks for. `Deleted`: what a delete saw.
- * `View`: what a user is shown.
+ * The implementation of one value type. Each type has a file in `types/` and an entry in `types/registry.ts`. States,
+ * writes and deletes are immutable, and carry their type's name in `type`.
+ * - `State`: the data that a replica stores.
+ * - `Write`: the replicated operation.
+ * - `Request`: a user's request.
+ * - `Deleted`: the writes that a delete observed.
+ * - `View`: the value that users read.
  */
 export interface TypeDescription<State, Write, Request, Deleted, View> {
   readonly type: string;
 
-  /** Associative, commutative and idempotent. Adds what it took from sight to `losses`. */
+  /** Associative, commutative and idempotent. Adds the values that it discards to `losses`. */
   merge(a: State, b: State, losses: Loss<State>[]): State;
-  /** True if the part is there for users, be it empty; false if it is what a delete left behind. */
+  /** True if the part exists for users, even if it is empty; false if it is a tombstone. */
   isLiving(state: State): boolean;
-  /** How many writes it is made of, about. */
+  /** The approximate number of writes in the state. */
   weight(state: State): number;
   /** See `compactValue`. */
   compact(state: State, seen: CausalContext): State;
-  /** Mixes in what the state says, by the names of its writes: equal however far it was compacted. */
+  /**
+   * Mixes the state into the digest in progress. It uses the writes' identities, so compaction does not change the
+   * result.
+   */
   digest(state: State): void;
-  /** Dots of the writes that it is made of. */
+  /** The dots of the writes in the state. */
   dots(state: State): readonly Dot[];
-  /** What is left of a part of another replica where `seen` has been applied and `own` is what is here. */
+  /**
+   * Returns another replica's `state` without the writes that the local replica has applied (`seen`) and no longer has
+   * in `own`.
+   */
   withoutSeen(state: State, own: State | null, seen: CausalContext): State;
-  /** The same in a join, where the other side may have forgotten deletes that this part never heard of. Absent: {@link withoutSeen}. */
+  /**
+   * Like {@link withoutSeen}, which is the default, but for a join. The other side may have collected deletes that
+   * `state` never saw.
+   */
   withoutForgotten?(state: State, other: Joining<State>, losses: Loss<State>[]): State;
-  /** See `isOrphan`. Absent: no write builds on another one. */
+  /** See `isOrphan` in `join.ts`. Omit it if no write depends on another. */
   isOrphan?(write: Write, receiver: Receiver<State>): boolean;
-  /** True if the state tells by itself what became of that write. */
+  /** True if the state itself records the outcome of `write`. */
   knows(state: State, write: Dot): boolean;
-  /** True if `seen` has all writes that the state comes of. */
+  /** True if `seen` has all writes that contributed to the state. */
   isSeen(state: State, seen: CausalContext): boolean;
   encode(w: ByteWriter, state: State): void;
   decode(r: ByteReader): State;
 
-  /** The write for `request` by somebody who sees `state`; null: there is nothing to do. Throws LimitError, RangeError. */
+  /**
+   * Turns `request` into a write, for a writer that sees `state`. Returns null if there is nothing to do.
+   * @throws LimitError, RangeError
+   */
   prepare(state: State | null, request: Request, writer: Writer): Write | null;
-  /** True if the request is answered with what is there instead. Absent: none is. */
+  /** True if the request must be refused and return the current value. Defaults to false. */
   refuses?(state: State | null, request: Request, writer: Writer): boolean;
-  /** What a region does by itself when another one has written. Only a region as a whole writes such a type. */
+  /**
+   * The request that a region runs automatically after another region's write. Such a type allows only consistent
+   * writes.
+   */
   readonly reaction?: Request;
   /** The smallest state that holds the write's effect. */
   delta(write: Write, dot: Dot, stamp: Stamp): State;
+  /** The writes that `write` removes or replaces. */
   takes(write: Write): Taken;
   /**
-   * What is left to do of a write that was taken away before it came: a delete of what it took away itself, since whoever took it
-   * away names it alone. null: nothing. 'all': the write does nothing else.
+   * The remaining effect of a write that was removed before it arrived: a delete of the writes that it replaced,
+   * because its remover lists only this write. Returns null if no effect remains, and `'all'` if the write only removes
+   * and so applies unchanged.
    */
   left(write: Write, dot: Dot): Deleted | 'all' | null;
-  /** Of a write that only takes away: the delete that does the same, and makes no key. Absent: all writes make one. */
+  /**
+   * For a write that only removes, the equivalent delete, which does not create the key. Omit it if every write creates
+   * the key.
+   */
   asDelete?(write: Write): Deleted | null;
+  /** Replaces the dots of duplicates that the write observed with those of their originals. */
   rename(write: Write, names: Renaming): Write;
-  /** With copies of the bytes that stay in the state. Absent: none do. */
+  /** Returns the write with copies of the bytes that the state retains. Omit it if the state retains none. */
   withOwnBytes?(write: Write): Write;
-  /** The write as it is promoted where `state` is committed, which its writer may have seen more than. */
+  /**
+   * Adjusts a pending write for its promotion onto the committed `state`. Its writer may have seen writes that `state`
+   * lacks.
+   */
   confirm?(write: Write, state: State | null, replica: ReplicaId): Write;
-  /** What is left of a delta where other dots have been applied: some of it may have been deleted and forgotten. */
+  /** Removes from an incoming delta whatever the receiver has already applied, deleted and collected. */
   arriving?(delta: State, receiver: Receiver<State>, losses: Loss<State>[]): State;
-  /** What the write took from sight on the way from `before` to `after`, beside what the merge did. */
+  /** The values that the write discarded between `before` and `after`, in addition to those that `merge` reports. */
   losses?(write: Write, before: State, after: State): readonly Loss<State>[];
-  /** Of types whose writes stay until one that observed them takes their place: see `copyWasReplaced` and `observing`. */
+  /**
+   * Handles duplicates of retried writes, for observed-remove types. See `copyWasReplaced` and `observing` in
+   * `operation.ts`.
+   */
   readonly copies?: {
     wasReplaced(state: State, copy: Dot, first: Dot): boolean;
     observing(write: Write, first: Dot): Write;
@@ -154,21 +196,22 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   encodeWrite(w: ByteWriter, write: Write): void;
   decodeWrite(r: ByteReader): Write;
 
-  /** What a delete of `state` has to name; null: it is deleted. */
+  /** The writes that a delete of `state` must list; null if it is deleted already. */
   observe(state: State): Deleted | null;
-  /** The delta of that delete. */
+  /** The delta of a delete. */
   deletion(deleted: Deleted, dot: Dot, stamp: Stamp): State;
+  /** The writes that the delete removes. */
   takenBy(deleted: Deleted): Taken;
   renameDeleted(deleted: Deleted, names: Renaming): Deleted;
   encodeDeleted(w: ByteWriter, deleted: Deleted): void;
   decodeDeleted(r: ByteReader): Deleted;
 
-  /** Codes of its requests in commands, each once among all types; append only. */
+  /** The codes of the type's requests in Raft commands. They are unique across all types, and append only. */
   readonly requestCodes: readonly number[];
-  /** Begins with one of the codes. */
+  /** The encoding begins with one of `requestCodes`. */
   encodeRequest(w: ByteWriter, request: Request): void;
   decodeRequest(r: ByteReader, code: number): Request;
 
-  /** Of a living part. */
+  /** The value that users read. `state` must be live. */
   view(state: State): View;
 }

@@ -20,7 +20,7 @@ import { anyRequests, replicaCount, steps } from './testing/arbitraries.ts';
 import { Cluster, stateText, type PlannedRequest } from './testing/cluster.ts';
 import { testLaws } from './testing/laws.ts';
 
-/** The visible part alone, which for a mixed key is all that users see. */
+/** Only the visible part, which is all that users see of a key with several types. */
 function view(state: Value | null): string {
   const part = state === null ? null : visiblePart(state);
   if (state === null || part === null) return 'missing';
@@ -135,7 +135,7 @@ describe('value of a key written as any type', () => {
       cluster.step({ do: 'merge', at: 0, from: 1 });
       expect(isTombstone(cluster.member(0).state!)).toBe(true);
       expect(isTombstone(applyOperation(tombstone, born).state)).toBe(true);
-      // What the owner must prevent: without the tombstone the late message is a new write.
+      // Without the tombstone, the late message counts as a new write. The caller must prevent this.
       expect(isTombstone(applyOperation(null, born).state)).toBe(false);
     }
   });

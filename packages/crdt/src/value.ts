@@ -7,14 +7,13 @@ import type { Loss } from './type.ts';
 import { describe, describedAt, valueTypes, type Part, type ValueType } from './types/registry.ts';
 
 /**
- * The state form of a key: at most one part per type, in the order of {@link valueTypes}, and at least one. Nearly
- * always it is a single part. A second one stays behind where a deleted key was written as another type, or where
- * two regions created it with two types at once.
- *
- * Then the living part with the latest write is visible everywhere, and the other is reported as discarded. It is
- * hidden, not dropped: a merge that drops the loser is not associative. (Counter written at 5, register at 7, counter
- * at 9: merged from the left, the increments of 5 would be gone; merged from the right they would count.) A delete
- * of the key takes away the hidden part too.
+ * The state of a key. It has one or more *parts*, at most one per type, in the order of {@link valueTypes}. Nearly all
+ * keys have a single part. A second part appears if a deleted key is written as another type, or if two regions
+ * concurrently create the key with different types.
+ * The live part with the latest write is then visible on every replica, and the other is reported as discarded. The
+ * loser is hidden rather than dropped, because dropping it would make the merge non-associative. For example, take a
+ * counter written at time 5, a register at 7 and the counter again at 9: the increments at 5 would vanish or count,
+ * depending on the merge order. Deleting the key also removes the hidden parts.
  */
 export interface Value {
   readonly parts: readonly Part[];
@@ -27,13 +26,13 @@ export interface MergeResult {
   readonly discarded: readonly Discarded[];
 }
 
-/** Associative, commutative and idempotent in `state`. Both arguments stay as they are. */
+/** Merges two states without modifying them. The resulting `state` is associative, commutative and idempotent. */
 export function mergeValues(a: Value, b: Value): MergeResult {
   const discarded: Discarded[] = [];
   const first = a.parts[0];
   const second = b.parts[0];
   if (a.parts.length === 1 && b.parts.length === 1 && first !== undefined && first.type === second?.type) {
-    // Nearly always; one type hides no other.
+    // The common case: with a single type, no part can be hidden.
     return { state: { parts: [describe(first).merge(first, second, discarded)] }, discarded };
   }
   const parts: Part[] = [];
@@ -52,24 +51,24 @@ export function mergeValues(a: Value, b: Value): MergeResult {
   return { state, discarded };
 }
 
-/** The part of one type, hidden or deleted as it may be. */
+/** The part of the given type, even if it is hidden or deleted. */
 export function partOf<T extends ValueType>(value: Value | null, type: T): Extract<Part, { type: T }> | null {
   if (value === null) return null;
   for (const part of value.parts) if (part.type === type) return part as Extract<Part, { type: T }>;
   return null;
 }
 
-/** True if the part is there for users, be it empty; false if it is what a delete left behind. */
+/** True if the part exists for users, even if it is empty; false if it is a tombstone. */
 export function isLiving(part: Part): boolean {
   return describe(part).isLiving(part);
 }
 
-/** The latest write or delete of a part. */
+/** The timestamp of a part's latest write or delete. */
 function partStamp(part: Part): Stamp {
   return part.type === 'register' ? part.stamp : latestStamp(part);
 }
 
-/** What users see of a key; null if it is deleted. */
+/** The part that users see; null if the key is deleted. */
 export function visiblePart(value: Value): Part | null {
   let shown: Part | null = null;
   for (const part of value.parts) {
@@ -82,37 +81,37 @@ function writeStamp(part: Part): Stamp {
   return (part.type === 'register' ? part.stamp : part.writtenAt) ?? stampZero;
 }
 
-/** The type of a key; null if there is no such key or only a tombstone of it. */
+/** The type of a key; null if the key does not exist or is deleted. */
 export function valueType(value: Value | null): ValueType | null {
   return value === null ? null : (visiblePart(value)?.type ?? null);
 }
 
-/** The highest stamp in a value, deletes included: the key's version. It never falls. */
+/** The highest timestamp in a value, including deletes. This is the key's version, and it never decreases. */
 export function valueStamp(value: Value): Stamp {
   let highest = stampZero;
   for (const part of value.parts) highest = stampMax(partStamp(part), highest);
   return highest;
 }
 
-/** True if nothing is left but what deletes leave. Its owner may drop it once every region has applied the delete. */
+/** True if all parts are deleted. The caller may collect the value once every region has applied the delete. */
 export function isTombstone(value: Value): boolean {
   return visiblePart(value) === null;
 }
 
-/** How many writes a value is made of, about: what it costs to keep, to encode or to show. */
+/** The approximate number of writes in a value, as a measure of the cost to store, encode or read it. */
 export function valueWeight(value: Value): number {
   return value.parts.reduce((sum, part) => sum + describe(part).weight(part), 0);
 }
 
-/** Dots of the writes that a value is made of. */
+/** The dots of the writes in a value. */
 export function valueDots(value: Value): readonly Dot[] {
   return value.parts.flatMap((part) => describe(part).dots(part));
 }
 
 /**
- * The same value in less space. `seen` holds only dots whose effect, if it concerns this key, is already in `value`:
- * the dots that a partition has applied. Dots count all writes of a replica, so those of one key are full of holes
- * until they are rounded up by this.
+ * Returns an equivalent, smaller value. A replica numbers its writes across all keys, so the dots of one key are full
+ * of gaps, which this function fills from `seen`. Pass the dots that the partition has applied: each must be reflected
+ * in `value` already, or belong to another key.
  */
 export function compactValue(value: Value, seen: CausalContext): Value {
   return { parts: value.parts.map((part) => describe(part).compact(part, seen)) };
@@ -120,7 +119,7 @@ export function compactValue(value: Value, seen: CausalContext): Value {
 
 const valueFormat = 1;
 
-/** One encoding per state, so that equal states have equal digests. */
+/** The encoding is canonical, so that equal states have equal digests. */
 export function encodeValue(w: ByteWriter, value: Value): void {
   w.u8(valueFormat).u8(value.parts.length);
   for (const part of value.parts) {
@@ -136,7 +135,9 @@ export function decodeValue(r: ByteReader): Value {
   return { parts: decodeParts(r, 'a value', (place) => describedAt(place).decode(r)) };
 }
 
-/** At least one, each with the place of its type before it, in order. */
+/**
+ * Decodes one or more parts, each preceded by its type's index, in ascending order. `what` names the input in errors.
+ */
 export function decodeParts<T>(r: ByteReader, what: string, next: (place: number) => T): readonly T[] {
   const count = r.u8();
   if (count === 0 || count > valueTypes.length) throw new DecodeError(`${what} cannot have ${count} parts`);

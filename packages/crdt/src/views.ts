@@ -7,11 +7,11 @@ import { setHasElement } from './types/set.ts';
 import { isLiving, visiblePart, type Value } from './value.ts';
 
 /*
- * What users see of a key. Every view answers null when the key is missing, deleted or visible as another type; who
- * must tell these apart asks `valueType` first.
+ * These functions return the user-visible value of a key. Each returns null if the key is missing, deleted or visible
+ * as another type. Call `valueType` first to distinguish these cases.
  */
 
-/** A part by itself, whether or not it is what users see of the key; null if it is what a delete left. */
+/** The view of a single part, even a hidden one; null if the part is a tombstone. */
 export function partView(part: Part): PartView | null {
   return isLiving(part) ? describe(part).view(part) : null;
 }
@@ -25,7 +25,7 @@ export function registerFlags(value: Value | null): bigint {
   return visibleAs(value, 'register')?.flags ?? 0n;
 }
 
-/** The concurrent values in order of their stamps, and the context that the next write names to replace them. */
+/** The concurrent values in timestamp order, and the context that a write must pass to replace them. */
 export function multiRegisterValues(
   value: Value | null,
 ): { siblings: readonly Sibling[]; context: CausalContext } | null {
@@ -52,7 +52,7 @@ export function flagValue(value: Value | null): boolean | null {
   return viewAs(value, 'flag')?.enabled ?? null;
 }
 
-/** What a `DocumentEngine` reads, edits or compacts, and the context that a compaction of exactly this names. */
+/** The chunks for a `DocumentEngine`, and the context that a compaction of exactly these chunks must pass. */
 export function documentValue(
   value: Value | null,
 ): { chunks: readonly Uint8Array[]; context: CausalContext; operations: number } | null {

@@ -1,8 +1,8 @@
 import { assert, DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 
 /**
- * Longest LEB128 form that is written: 140 bits, far above any sum of safe integers that a cluster lives to see. What
- * is read is shorter, so that sums of what was read can always be written.
+ * The longest LEB128 encoding that is written: 140 bits, far more than any realistic total of safe integers. The limit
+ * for reading is lower, so that decoded numbers can always be added and written again.
  */
 const wideBytesMax = 20;
 const wideBytesReadMax = 18;
@@ -32,7 +32,7 @@ export function readUnsigned(r: ByteReader): bigint {
   throw new DecodeError('wide integer is too long');
 }
 
-/** A safe integer as zigzag: the sign in the lowest bit. */
+/** Writes a safe integer in zigzag encoding, with the sign in the lowest bit. */
 export function writeSigned(w: ByteWriter, value: bigint): void {
   writeUnsigned(w, value >= 0n ? value << 1n : (-value << 1n) - 1n);
 }

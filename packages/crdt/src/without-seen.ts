@@ -4,21 +4,21 @@ import { compareStamps, type Stamp } from './stamp.ts';
 import { describe, type Part } from './types/registry.ts';
 import { isLiving, partOf, type Value } from './value.ts';
 
-/** What a replica knows of a key that a state of another one comes for. */
+/** The local replica's state of a key for which it receives another replica's value. */
 interface Known {
-  /** Its own state; null: it has none, or has forgotten what a delete left. */
+  /** The local value; null if the replica never had the key, or has collected its tombstone. */
   readonly mine: Value | null;
-  /** Every dot that it has applied, of this key and others. */
+  /** All dots that the replica has applied, of any key. */
   readonly seen: CausalContext;
-  /** No delete above this stamp was forgotten there. */
+  /** The highest timestamp of a tombstone that the replica has collected. */
   readonly collected: Stamp;
 }
 
 /**
- * `value`, as another replica has it, for one that has applied the dots in `seen`: what it has applied and does not hold is gone, be
- * it that the context of its own state does not tell (node-wide clocks, Gonçalves et al. 2015). Where that leaves nothing, and the
- * key was not written after the last delete that may be forgotten, it is a tombstone, by which the other one learns of it.
- * Registers stay, as stamps decide on them.
+ * Removes from another replica's `value` the writes that the local replica has deleted: those that it has applied and
+ * no longer has, even if the key's own context does not record them (node-wide clocks, Gonçalves et al. 2015). If
+ * nothing remains, and the key was last written no later than `collected`, the result is a tombstone, from which the
+ * other replica learns of the delete. Registers are unchanged, because they merge by timestamp.
  */
 export function withoutSeen(value: Value, known: Known): Value {
   const parts = value.parts.map((part) => partWithout(part, known));
@@ -32,7 +32,7 @@ function partWithout(part: Part, { mine, seen, collected }: Known): Part {
   return isLiving(dead) || !mayBeForgotten(left, collected) ? left : dead;
 }
 
-/** True if it was last written before a delete that is forgotten, perhaps. */
+/** True if the last write is old enough that a collected tombstone may have deleted it. */
 function mayBeForgotten({ writtenAt }: Lifetime, collected: Stamp): boolean {
   return writtenAt !== null && compareStamps(writtenAt, collected) <= 0;
 }

@@ -42,7 +42,7 @@ export const flagRequests: fc.Arbitrary<PlannedRequest> = withDelete(
   fc.record({ type: fc.constant('flag'), action: fc.constantFrom('enable', 'disable') }),
 );
 
-/** Chunks that only a `DocumentEngine` would look into; here they are letters. */
+/** Only a `DocumentEngine` parses chunks, so single letters serve as chunks here. */
 export const documentRequests: fc.Arbitrary<PlannedRequest> = withDelete(
   fc.oneof(
     {
@@ -55,7 +55,7 @@ export const documentRequests: fc.Arbitrary<PlannedRequest> = withDelete(
       weight: 5,
     },
     {
-      // Compacts the first half of what the first replica wrote, if it is there.
+      // Compacts the first replica's early writes (sequences 1 to 6), if any exist.
       arbitrary: letter.map((bytes): PlannedRequest => {
         const context = CausalContext.empty();
         context.addRange(1 as never, 1, 6);
@@ -66,7 +66,7 @@ export const documentRequests: fc.Arbitrary<PlannedRequest> = withDelete(
   ),
 );
 
-/** Taking more than adding, so that regions run short. */
+/** Takes are more frequent than adds, so that regions exhaust their shares. */
 export const boundedRequests: fc.Arbitrary<PlannedRequest> = fc.oneof(
   {
     arbitrary: fc.record({
@@ -76,7 +76,7 @@ export const boundedRequests: fc.Arbitrary<PlannedRequest> = fc.oneof(
     }),
     weight: 5,
   },
-  // As a region does by itself when it hears of another one.
+  // A region runs this automatically after it receives another region's write.
   { arbitrary: fc.constant<PlannedRequest>({ type: 'boundedCounter', action: 'settle' }), weight: 3 },
 );
 
@@ -91,11 +91,14 @@ export const anyRequests: fc.Arbitrary<PlannedRequest> = fc.oneof(
 
 export interface StepOptions {
   readonly compacts?: boolean;
-  /** Tombstones are forgotten, and writes wait for their promotion. */
+  /** Also generate tombstone collections, pending writes and promotions. */
   readonly collects?: boolean;
 }
 
-/** A run: writes, causal deliveries in any order, state merges, and (if asked for) compactions and collections. */
+/**
+ * A test run: writes, causal deliveries in any order, state merges, and optionally compactions and tombstone
+ * collections.
+ */
 export function steps(
   requests: fc.Arbitrary<PlannedRequest>,
   { compacts = false, collects = false }: StepOptions = {},

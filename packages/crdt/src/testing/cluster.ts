@@ -20,7 +20,10 @@ import {
   type WriteRequest,
 } from '../index.ts';
 
-/** One write of a run with what its writer had seen: the full history that the naive models judge by. */
+/**
+ * One write of a test run and the writes that its writer had seen. The reference models compute their results from
+ * these entries.
+ */
 export interface HistoryEntry {
   readonly index: number;
   readonly writer: number;
@@ -28,11 +31,16 @@ export interface HistoryEntry {
   readonly operation: Operation;
   /** Indexes of the writes that the writer had seen. */
   readonly saw: ReadonlySet<number>;
-  /** Those that stand before it in its replica's log: of a write that waits there, what had been seen when its turn came. */
+  /**
+   * Indexes of the writes that must be delivered first. For a pending write, these are the writes seen at its
+   * promotion.
+   */
   readonly after: ReadonlySet<number>;
 }
 
-/** A multi-value write that answers what its writer reads at that moment. */
+/**
+ * A write request. With `context: 'read'`, a multi-value write uses the context that its writer reads at that moment.
+ */
 export type PlannedRequest =
   | WriteRequest
   | { readonly type: 'multiRegister'; readonly value: Uint8Array; readonly context: 'read' };
@@ -45,28 +53,28 @@ export type Step =
       readonly skipDots: number;
       readonly skewMs: number;
     }
-  /** Hands over the next operations that are causally ready, `pick` choosing among them, some of them twice. */
+  /** Delivers one causally ready operation, chosen by `pick`, once or twice. */
   | { readonly do: 'deliver'; readonly at: number; readonly pick: number; readonly twice: boolean }
   | { readonly do: 'merge'; readonly at: number; readonly from: number }
   | { readonly do: 'compact'; readonly at: number }
-  /** A write that only its writer sees, until it is promoted. */
+  /** Makes a pending write, which only its writer sees until it is promoted. */
   | { readonly do: 'hold'; readonly at: number; readonly request: PlannedRequest; readonly skipDots: number }
-  /** Increments may overtake each other, `pick` choosing. */
+  /** Promotes a pending write. Increments may be promoted out of order, as `pick` chooses. */
   | { readonly do: 'promote'; readonly at: number; readonly pick: number }
-  /** Forgets a tombstone that is stable. */
+  /** Collects the member's tombstone if it is stable. */
   | { readonly do: 'collect'; readonly at: number }
-  /** All that is promoted goes to all. */
+  /** Delivers all writes that are not pending to all members. */
   | { readonly do: 'deliverAll' }
   | { readonly do: 'settle' };
 
 interface Member {
   state: Value | null;
-  /** Writes that wait for their promotion, in order. */
+  /** The pending writes, in order. */
   held: HistoryEntry[];
   readonly seen: Set<number>;
   readonly clock: HybridClock;
   readonly replica: ReplicaId;
-  /** Names what it holds. */
+  /** The replica ID in the dots of its pending writes. */
   readonly holder: ReplicaId;
   sequence: number;
   heldSequence: number;
@@ -79,7 +87,7 @@ export class Cluster {
   /** Every state that any replica was ever in. */
   readonly states: Value[] = [];
   readonly discarded: Discarded[] = [];
-  /** How many tombstones were forgotten. */
+  /** The number of tombstones that were collected. */
   collected = 0;
   readonly #rejected = new Set<number>();
   #nowMs = 1_000;
@@ -171,7 +179,7 @@ export class Cluster {
     return operation;
   }
 
-  /** What a writer sees whose writes wait. */
+  /** The member's state with its pending writes applied. */
   #view(member: Member): Value | null {
     return member.held.reduce<Value | null>(
       (state, { operation }) => applyOperation(state, operation, this.seenDots(member)).state,
@@ -179,7 +187,7 @@ export class Cluster {
     );
   }
 
-  /** What the member has held for the longest takes no effect. */
+  /** Drops the member's oldest pending write, so that it never takes effect. */
   reject(at: number): void {
     const entry = this.member(at).held.shift();
     if (entry !== undefined) this.#rejected.add(entry.index);
@@ -199,7 +207,7 @@ export class Cluster {
     this.#receive(member, promoted);
   }
 
-  /** All have seen all that it has, and it has seen what the others wrote before they had. */
+  /** True if all members have seen this member's writes, and it has seen every write that they made before then. */
   #isStable({ seen }: Member): boolean {
     const hasAll = (others: ReadonlySet<number>): boolean => [...seen].every((index) => others.has(index));
     return (
@@ -213,7 +221,7 @@ export class Cluster {
     return this.history.filter(({ index }) => !held.has(index) && !this.#rejected.has(index));
   }
 
-  /** Every replica receives all that it has not seen, each in another causal order. */
+  /** Promotes all pending writes, and delivers the missing writes to each replica in a different causal order. */
   settle(): void {
     for (const member of this.members) while (member.held.length > 0) this.#promote(member, 0);
     this.#deliverAll();
@@ -227,7 +235,7 @@ export class Cluster {
     }
   }
 
-  /** One round of state exchange, which also levels what compactions rounded up. */
+  /** One round of state exchange, which also removes the differences that compactions introduced. */
   exchange(): void {
     const all = this.members.map(({ state }) => state).filter((state) => state !== null);
     const joined = all.length === 0 ? null : all.reduce((a, b) => mergeValues(a, b).state);
@@ -240,7 +248,10 @@ export class Cluster {
     return this.members[at % this.members.length]!;
   }
 
-  /** The dots that a replica has seen; up to where it has seen every write of another, rounded over dots of other keys. */
+  /**
+   * The dots that a member has seen. Up to the first unseen write of each writer, they include the gaps that represent
+   * other keys' dots.
+   */
   seenDots(member: Member): CausalContext {
     const context = CausalContext.empty();
     for (const replica of this.members.flatMap(({ replica, holder }) => [replica, holder])) {

@@ -15,14 +15,14 @@ import {
 
 export interface LawOptions<View> {
   readonly requests: fc.Arbitrary<PlannedRequest>;
-  /** What users see of a state, in a form that `toEqual` compares. */
+  /** The user-visible value of a state, in a form that `toEqual` can compare. */
   readonly view: (state: Value | null) => View;
-  /** The second opinion: what users should see, judged from the full history with what each writer had seen. */
+  /** The reference model, which computes the expected view from the full history of writes. */
   readonly model: ((history: readonly HistoryEntry[]) => View) | null;
   readonly runs?: number;
 }
 
-/** The laws of merging as tests of one type. */
+/** Declares property tests of the CRDT merge laws for one type. */
 export function testLaws<View>({ requests, view, model, runs = 80 }: LawOptions<View>): void {
   const merge = (a: Value, b: Value): Value => mergeValues(a, b).state;
   const pick = (states: readonly Value[], at: number): Value => states[at % states.length]!;
@@ -85,7 +85,7 @@ export function testLaws<View>({ requests, view, model, runs = 80 }: LawOptions<
   });
 }
 
-/** True if some write of `history` that `isAgainst` had seen `entry`. */
+/** True if `history` has a write that saw `entry` and satisfies `isAgainst`. */
 export function isOvertaken(
   entry: HistoryEntry,
   history: readonly HistoryEntry[],

@@ -26,21 +26,22 @@ export interface DocumentChunk {
   readonly bytes: Uint8Array;
   /** Automerge operations in `bytes`, as `DocumentEngine.inspect` counts them. */
   readonly operations: number;
-  /** The generations that the chunk builds on, in order; a first chunk is its own generation. */
+  /**
+   * The generations that the chunk depends on, sorted. A document's first chunk starts a generation, identified by its
+   * dot.
+   */
   readonly generations: readonly Dot[];
 }
 
 /**
- * An Automerge document (Kleppmann and Beresford 2017), kept as the set of chunks that make it up: the living writes. Automerge's own
- * merge is the union of changes, so merging two states is a union of chunks and needs neither Automerge nor its
- * WebAssembly; only who shows, edits or compacts a document loads them (`DocumentEngine`).
- *
- * A compaction is a write like any other: one chunk, in place of those that it contains. Two at once leave two chunks
- * that overlap, which Automerge loads as one history.
- *
- * A delete names the generations it saw and ends them: a concurrent change of an ended generation does not survive,
- * because what it builds on is gone. It is discarded into the conflict ledger. A document that is created again, or
- * was created elsewhere at the same time, is another generation and lives.
+ * An Automerge document (Kleppmann and Beresford 2017), stored as a set of chunks, one per live write. Automerge merges
+ * by taking the union of changes, so merging two states is a union of chunks and needs neither Automerge nor its
+ * WebAssembly. Only reading, editing and compacting load them (`DocumentEngine`).
+ * A compaction is an ordinary write, whose single chunk replaces the chunks that it contains. Two concurrent
+ * compactions leave two overlapping chunks, which Automerge loads as one history.
+ * A delete ends the generations that it saw. A concurrent change to an ended generation has lost its dependencies, so
+ * it goes to the conflict ledger. A document that is recreated, or was concurrently created elsewhere, is a different
+ * generation and survives.
  */
 export interface DocumentState extends StoreState<'document', DocumentChunk> {
   readonly endedGenerations: CausalContext;
@@ -86,10 +87,10 @@ export interface DeletedDocument {
 
 export interface DocumentView {
   readonly type: 'document';
-  /** What a `DocumentEngine` is given. */
+  /** The input for a `DocumentEngine`. */
   readonly chunks: readonly Uint8Array[];
   readonly operations: number;
-  /** What a compaction of exactly these chunks names; opaque. */
+  /** The opaque context that a compaction of exactly these chunks must pass. */
   readonly context: string;
 }
 
@@ -129,7 +130,7 @@ export const document: TypeDescription<
   prepare,
   delta,
   takes: ({ replaces }) => ({ dots: replaces }),
-  // A compaction ends no generation, and what took it away may be another compaction.
+  // End no generation: a compaction ends none, and the write that removed it may be another compaction.
   left: ({ replaces }) => (replaces.length === 0 ? null : { type: 'document', observed: replaces, generations: [] }),
   rename: (write, names) => ({
     ...write,
@@ -192,8 +193,8 @@ export const document: TypeDescription<
 };
 
 /**
- * The operation for `request` under `dot`; null to compact what is not there any more.
- * @throws LimitError if the document would exceed its bytes, chunks (time to compact) or history.
+ * Turns `request` into an operation. Returns null for a compaction whose chunks no longer exist.
+ * @throws LimitError if the document would have too many bytes, chunks (it then needs a compaction) or operations.
  */
 function prepare(
   state: DocumentState | null,
@@ -220,12 +221,12 @@ function prepare(
   return { type: 'document', chunk: { bytes, operations, generations }, replaces: replaced.map((entry) => entry.dot) };
 }
 
-/** What all living chunks come to. */
+/** The totals and generations of all live chunks. */
 class ChunkIndex implements EntryIndex<DocumentChunk> {
   count = 0;
   bytes = 0;
   operations = 0;
-  /** By {@link dotToText}, with the number of chunks that build on it. */
+  /** The generations by {@link dotToText}, each with the number of chunks that depend on it. */
   readonly #generations = new Map<string, { readonly dot: Dot; count: number }>();
 
   add({ payload }: DotEntry<DocumentChunk>): void {
@@ -267,14 +268,14 @@ function delta(op: DocumentOperation, dot: Dot, stamp: Stamp): DocumentState {
   };
 }
 
-/** Lost are chunks of ended generations that the delete had not seen. */
+/** Drops the chunks of ended generations, and reports as losses those that the delete had not seen. */
 function merge(a: DocumentState, b: DocumentState, losses: Loss<DocumentState>[]): DocumentState {
   const endedGenerations = a.endedGenerations.clone();
   endedGenerations.merge(b.endedGenerations);
   const isEnded = ({ payload }: DotEntry<DocumentChunk>): boolean =>
     payload.generations.some((dot) => endedGenerations.has(dot));
   const merged = mergeStores(a.writes, b.writes, chunkCodec);
-  // What a side holds it has not ended itself, so a change is compared with what it brings alone.
+  // Neither side has chunks of a generation that it ended itself. If `b` ended none, only its own entries are checked.
   let { entries } = merged;
   for (const entry of b.endedGenerations.isEmpty ? b.writes.entries.values() : merged.entries.values())
     if (isEnded(entry)) entries = entries.without(dotToText(entry.dot));
@@ -293,7 +294,7 @@ function merge(a: DocumentState, b: DocumentState, losses: Loss<DocumentState>[]
   return state;
 }
 
-/** The chunk alone, as the conflict ledger keeps it. */
+/** A loss that contains only this chunk, for the conflict ledger. */
 function lossOf({ dot, payload }: DotEntry<DocumentChunk>, stamp: Stamp, winnerStamp: Stamp): Loss<DocumentState> {
   const loser = delta({ type: 'document', chunk: payload, replaces: [] }, dot, stamp);
   return { reason: 'documentDeleted', loser, stamp, winnerStamp };
@@ -304,7 +305,11 @@ function withoutSeenChunks(part: DocumentState, own: DocumentState | null, seen:
   return writes === part.writes ? part : { ...part, writes };
 }
 
-/** As in {@link arriving}; but a document that is made anew has a context that is rounded up over the generation before it. */
+/**
+ * Detects generations whose tombstone the receiver has collected, as {@link arriving} does. However, the context of a
+ * recreated document may cover the previous generation through compaction, so it counts only if the state has ended
+ * generations.
+ */
 function forgottenIn({ state, applied }: Receiver<DocumentState>): (generation: Dot) => boolean {
   const living = CausalContext.of(state === null ? [] : generationsOf(state));
   const isKnown = (dot: Dot): boolean =>
@@ -313,10 +318,12 @@ function forgottenIn({ state, applied }: Receiver<DocumentState>): (generation: 
 }
 
 /**
- * `part` as it arrives where the dots in `applied` have been and `state` is what is left of the document: a generation of which
- * the first chunk was here, and `state` does not know it, was ended by a delete that is forgotten, or that came with the state of
- * another replica for which nothing of it was left. Chunks that build on one are lost. (One that `state` knows without a chunk of it
- * may have gone with a compaction that held another, which was ended: changes to it live.)
+ * Drops the chunks of an incoming `part` whose generation the receiver has deleted, and reports them as losses. A
+ * generation counts as deleted if the receiver has applied its first chunk, but `state` has no record of it. Its
+ * tombstone was then collected, or the delete arrived in another replica's state that retained nothing of the
+ * generation.
+ * If the context of `state` has a generation without any of its chunks, changes to it survive. Its chunks may have been
+ * dropped in a compaction that also contained another, ended generation.
  */
 function arriving(
   part: DocumentState,
@@ -347,7 +354,7 @@ function withoutEnded(
   return { ...part, writes: { entries, context: part.writes.context }, endedGenerations };
 }
 
-/** What a `DocumentEngine` is given, and the context that a compaction of exactly this names. */
+/** The chunks for a `DocumentEngine`, and the context that a compaction of exactly these chunks must pass. */
 export function documentChunks(state: DocumentState): {
   chunks: readonly Uint8Array[];
   context: CausalContext;

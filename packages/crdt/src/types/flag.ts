@@ -6,12 +6,12 @@ import { observedRemove, observing, type DeletedStore, type StoreState } from '.
 import type { TypeDescription } from '../type.ts';
 
 /**
- * Enable-wins flag: an add-wins set of one possible element, of which the living writes are enables. A disable takes only the
- * enables that it observed, so a concurrent enable wins.
+ * An enable-wins flag: an add-wins set with one possible element, whose live writes are enables. A disable removes only
+ * the enables that it observed, so a concurrent enable wins.
  */
 export type FlagState = StoreState<'flag', true>;
 
-/** `observed`: the living enables that the writer saw; an enable takes their place, a disable takes them out. */
+/** `observed` has the live enables that the writer saw. An enable replaces them, and a disable removes them. */
 export interface FlagOperation {
   readonly type: 'flag';
   readonly action: 'enable' | 'disable';
@@ -36,7 +36,7 @@ export const flag: TypeDescription<FlagState, FlagOperation, FlagRequest, Delete
   }),
   ...observing('flag'),
 
-  /** A disable is an operation even where nothing is enabled: it makes the flag exist. */
+  /** A disable produces an operation even if the flag is not enabled, because it creates the key. */
   prepare(state, { action }, { limits }) {
     if (state !== null && action === 'enable') checkLimit(limits, 'contextRangesMax', state.writes.context.rangeCount);
     return { type: 'flag', action, observed: state === null ? [] : sortedDots(state.writes) };

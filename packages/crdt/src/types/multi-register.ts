@@ -8,18 +8,19 @@ import { including, observedRemove, wasReplaced, type DeletedStore, type StoreSt
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
 import type { Loss, TypeDescription } from '../type.ts';
 
+/** One of the concurrent values of a multi-value register. */
 export interface Sibling {
   readonly value: Uint8Array;
   readonly stamp: Stamp;
 }
 
-/** Multi-value register: concurrent values side by side, by dotted version vectors (Preguiça et al. 2012). */
+/** A multi-value register, which keeps all concurrent values, using dotted version vectors (Preguiça et al. 2012). */
 export type MultiRegisterState = StoreState<'multiRegister', Sibling>;
 
 /**
- * Sets `value` in place of the siblings in `replaces` (those that the writer's context names) and of those in
- * `evicts` (over the limit). An eviction is part of the operation and not of the merge: a merge that cuts off the
- * lowest siblings by itself would not be associative, since a later remove of others would have made room for them.
+ * Writes `value`, and removes the siblings in `replaces` (from the writer's context) and `evicts` (over the sibling
+ * limit). Eviction belongs to the operation because a merge that dropped the oldest siblings would not be associative:
+ * in another order, the removal of other siblings would have made room for them.
  */
 export interface MultiRegisterOperation {
   readonly type: 'multiRegister';
@@ -42,15 +43,15 @@ const siblingCodec: PayloadCodec<Sibling> = {
 export interface MultiRegisterRequest {
   readonly type: 'multiRegister';
   readonly value: Uint8Array;
-  /** The context of the read that this write answers; null for a blind write, which replaces nothing. */
+  /** The context from the read that this write is based on; null for a blind write, which replaces nothing. */
   readonly context: CausalContext | null;
 }
 
 export interface MultiRegisterView {
   readonly type: 'multiRegister';
-  /** In order of their stamps. */
+  /** In timestamp order. */
   readonly values: readonly Uint8Array[];
-  /** What the next write names in order to replace exactly these; opaque. */
+  /** The opaque context that a write must pass to replace exactly these values. */
   readonly context: string;
 }
 
@@ -69,7 +70,7 @@ export const multiRegister: TypeDescription<
   delta,
   takes: ({ replaces, evicts }) => ({ dots: [...replaces, ...evicts] }),
   left({ replaces, evicts }) {
-    // In order: those that the writer named, and those that had to go for the limit's sake.
+    // The context sorts the replaced and the evicted dots into one list.
     const observed = CausalContext.of([...replaces, ...evicts]).dots(Number.POSITIVE_INFINITY) ?? [];
     return observed.length === 0 ? null : { type: 'multiRegister', observed };
   },
@@ -110,10 +111,12 @@ export const multiRegister: TypeDescription<
 };
 
 /**
- * The operation for `request` on `state`. It carries the dots of the living siblings that the context names, and those that
- * `state` has not seen: they were read elsewhere, and are replaced when they arrive here. A read names as many dots as there
- * are siblings; a context of far more was made otherwise, and suppresses nothing that is not there. With `siblingsMax` siblings already there, those with the lowest
- * stamps are evicted; regions that were apart can therefore exceed the limit together until their next write.
+ * Turns `request` into an operation that replaces the live siblings in the request's context. It also replaces the
+ * context's dots that `state` has not seen: the client read them on another replica, and they are removed when they
+ * arrive. A context from a read has one dot per sibling, so a much larger context did not come from a read, and
+ * replaces only existing siblings.
+ * If `siblingsMax` siblings would remain, those with the lowest timestamps are evicted. Concurrent writes in several
+ * regions can still exceed the limit together, until the next write.
  */
 function prepare(
   state: MultiRegisterState | null,
@@ -146,7 +149,7 @@ function delta(op: MultiRegisterOperation, dot: Dot, stamp: Stamp): MultiRegiste
   return { type: 'multiRegister', ...written(stamp), writes };
 }
 
-/** The siblings that `op` evicted on the way from `before` to `after`, which the conflict ledger has to keep. */
+/** The siblings that `op` evicted between `before` and `after`, for the conflict ledger. */
 function losses(
   op: MultiRegisterOperation,
   before: MultiRegisterState,
@@ -161,12 +164,12 @@ function losses(
   });
 }
 
-/** A value that holds one sibling alone, as the conflict ledger keeps it. */
+/** A state that contains only this sibling, for the conflict ledger. */
 function loneSibling({ dot, payload }: DotEntry<Sibling>): MultiRegisterState {
   return { type: 'multiRegister', ...written(payload.stamp), writes: writeDelta(dot, payload, []) };
 }
 
-/** What a read answers: the values in order of their stamps, and the context that the next write names. */
+/** The result of a read: the values in timestamp order, and the context for the next write. */
 export function multiRegisterView({ writes }: MultiRegisterState): {
   siblings: readonly Sibling[];
   context: CausalContext;
@@ -174,6 +177,6 @@ export function multiRegisterView({ writes }: MultiRegisterState): {
   const siblings = sortedEntries(writes)
     .map(({ payload }) => payload)
     .sort((a, b) => compareStamps(a.stamp, b.stamp));
-  // The dots of the siblings suffice: a write replaces what was read, and the rest is gone already.
+  // The siblings' dots suffice, because all other dots in the state's context are removed already.
   return { siblings, context: CausalContext.of(sortedDots(writes)) };
 }

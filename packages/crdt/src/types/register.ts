@@ -7,8 +7,8 @@ import type { Renaming, Taken, TypeDescription } from '../type.ts';
 import { readUnsigned, writeUnsigned } from '../wide-integers.ts';
 
 /**
- * Last-writer-wins register (Johnson and Thomas 1975): the write with the highest stamp is the value. A delete is the
- * write of null, so the tombstone takes part in the order like any other write.
+ * A last-writer-wins register (Johnson and Thomas 1975): the write with the highest timestamp is the value. A delete
+ * writes null, so its tombstone is ordered like any other write.
  */
 export interface RegisterState {
   readonly type: 'register';
@@ -16,7 +16,7 @@ export interface RegisterState {
   readonly dot: Dot;
   /** Null is a tombstone. */
   readonly value: Uint8Array | null;
-  /** The write that the writer saw as the value; null if it saw none. Tells an overwrite from a conflict. */
+  /** The write that the writer saw as the current value, or null. It distinguishes an overwrite from a conflict. */
   readonly replaces: Dot | null;
   /** An unsigned 64-bit number that the writer stored with the value. It is absent if it is 0, and on a tombstone. */
   readonly flags?: bigint;
@@ -68,7 +68,7 @@ export const register: TypeDescription<
     mixStamp(stamp);
   },
   dots: ({ dot }) => [dot],
-  // Stamps decide on it.
+  // Registers merge by timestamp, so nothing is removed here.
   withoutSeen: (state) => state,
   knows: ({ dot, replaces }, write) => equalDots(dot, write) || (replaces !== null && equalDots(replaces, write)),
   isSeen: ({ dot }, seen) => seen.has(dot),
@@ -104,7 +104,7 @@ export const register: TypeDescription<
   encodeDeleted: (w, { replaces }) => encodeOptionalDot(w, replaces),
   decodeDeleted: (r) => ({ type: 'register', replaces: decodeOptionalDot(r) }),
 
-  // Commands of their own write it.
+  // Registers are written by their own commands, not by updates.
   requestCodes: [],
   encodeRequest: () => undefined,
   decodeRequest() {
@@ -131,15 +131,15 @@ function renamed<T extends DeletedRegister>(write: T, names: Renaming): T {
   return { ...write, replaces: write.replaces === null ? null : names.dot(write.replaces) };
 }
 
-/** True if the write saw `state` and comes after it, so that it takes its place without a conflict. */
+/** True if the write saw `state` and has a later timestamp, so that it replaces `state` without a conflict. */
 export function overwrites(write: RegisterState, state: RegisterState): boolean {
   return write.replaces !== null && equalDots(write.replaces, state.dot) && compareStamps(write.stamp, state.stamp) > 0;
 }
 
 /**
- * The winner, and the loser if it was discarded by a conflict rather than replaced by a writer who saw it. After a
- * state exchange a loser that was replaced through writes in between counts as discarded too: one write remembers
- * one predecessor.
+ * Returns the winner, and the loser if the winner's writer had not seen it. A write records only its direct
+ * predecessor, so after a state exchange, a value that was replaced through intermediate writes is also reported as a
+ * loser.
  */
 function mergeRegisters(a: RegisterState, b: RegisterState): { state: RegisterState; loser: RegisterState | null } {
   const order = compareRegisters(a, b);
@@ -152,8 +152,8 @@ function mergeRegisters(a: RegisterState, b: RegisterState): { state: RegisterSt
 }
 
 /**
- * By stamp. Equal stamps mean one write, unless a replica id was used twice; the rest of the order keeps replicas
- * convergent even then.
+ * Orders by timestamp. Equal timestamps mean the same write unless a replica ID was reused, and the tie-breakers keep
+ * replicas convergent even then.
  */
 function compareRegisters(a: RegisterState, b: RegisterState): number {
   return (
@@ -167,7 +167,7 @@ function compareRegisters(a: RegisterState, b: RegisterState): number {
   );
 }
 
-/** Takes the place of the boolean that says whether there is a value. The flags and the value follow. */
+/** Written instead of the boolean that marks the presence of a value. The flags and the value follow. */
 const hasFlags = 2;
 
 function encodeWrite(w: ByteWriter, op: Omit<RegisterOperation, 'type'>): void {

@@ -8,7 +8,7 @@ import { multiRegister } from './multi-register.ts';
 import { register } from './register.ts';
 import { set } from './set.ts';
 
-/** Every type of value. Their order fixes the encoding and breaks ties; append only. */
+/** All value types. Their order determines the encoding and breaks ties, so only append to it. */
 type Described = readonly [
   typeof register,
   typeof multiRegister,
@@ -26,18 +26,18 @@ type RequestOf<T> = T extends TypeDescription<infer _S, infer _W, infer Request,
 type DeletedOf<T> = T extends TypeDescription<infer _S, infer _W, infer _R, infer Deleted, infer _V> ? Deleted : never;
 type ViewOf<T> = T extends TypeDescription<infer _S, infer _W, infer _R, infer _D, infer View> ? View : never;
 
-/** The state form of one type. */
+/** A key's state for one type. A `Value` has one or more parts. */
 export type Part = StateOf<Described[number]>;
 export type ValueType = Part['type'];
 /** A write of one type, as it is replicated. */
 export type TypedWrite = WriteOf<Described[number]>;
 export type TypedRequest = RequestOf<Described[number]>;
-/** What a delete saw of one part, and therefore takes away. */
+/** The writes of one part that a delete observed and therefore removes. */
 export type DeletedPart = DeletedOf<Described[number]>;
-/** A living part as users are shown it. */
+/** A live part as users see it. */
 export type PartView = ViewOf<Described[number]>;
 
-/** For callers that hand it only what belongs to its type. */
+/** A description of any type. The compiler does not check that its arguments belong to that type, so callers must. */
 type AnyType = TypeDescription<Part, TypedWrite, TypedRequest, DeletedPart, PartView>;
 
 const types: readonly AnyType[] = described;
@@ -50,11 +50,12 @@ const byRequestCode: readonly AnyType[] = types.reduce<AnyType[]>((all, one) => 
   return all;
 }, []);
 
+/** The implementation of the type of a part, write or request. */
 export function describe({ type }: { readonly type: ValueType }): AnyType {
   return byName[type] as AnyType;
 }
 
-/** The type that has this place in the order. */
+/** The type at this index of `valueTypes`. */
 export function describedAt(place: number): AnyType {
   const found = types[place];
   if (found === undefined) throw new DecodeError(`unknown value type ${place}`);

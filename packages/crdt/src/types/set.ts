@@ -8,12 +8,13 @@ import { observedRemove, observing, type DeletedStore, type StoreState } from '.
 import type { TypeDescription } from '../type.ts';
 
 /**
- * Add-wins set: an observed-remove set without tombstones (Bieniusa et al. 2012), of which the living writes are adds. An element
- * is in the set while at least one of its adds is alive; a remove takes only the adds that it observed, so a concurrent add wins.
+ * An add-wins set: an observed-remove set without tombstones (Bieniusa et al. 2012), whose live writes are adds. An
+ * element is in the set while at least one of its adds is live. A remove affects only the adds that it observed, so a
+ * concurrent add wins.
  */
 export type SetState = StoreState<'set', Uint8Array>;
 
-/** `observed`: the living adds of the element that the writer saw; an add takes their place, a remove takes them out. */
+/** `observed` has the live adds of the element that the writer saw. An add replaces them, and a remove removes them. */
 export type SetOperation =
   | { readonly type: 'set'; readonly action: 'add'; readonly element: Uint8Array; readonly observed: readonly Dot[] }
   | { readonly type: 'set'; readonly action: 'remove'; readonly observed: readonly Dot[] };
@@ -97,13 +98,13 @@ export function setHasElement(state: SetState, element: Uint8Array): boolean {
   return indexOf(state).addsOf(element).length > 0;
 }
 
-/** What an element costs beside its bytes, counted into the limit so that empty elements are not free. */
+/** Added to each element's length for the size limit, so that empty elements count too. */
 const elementOverheadBytes = 16;
 
-/** Finds an element, and tells how much all of them take up. */
+/** Finds the adds of an element, and tracks the total size of all elements. */
 class ElementIndex implements EntryIndex<Uint8Array> {
   bytes = 0;
-  /** By CRC-32 of the element, which few share. */
+  /** The entries by the CRC-32 of their element. Collisions are rare. */
   readonly #alike = new Map<number, DotEntry<Uint8Array>[]>();
 
   add(entry: DotEntry<Uint8Array>): void {

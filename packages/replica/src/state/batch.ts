@@ -6,7 +6,7 @@ import { finalization } from './commands/finalize.ts';
 
 export type { BatchHeader };
 
-/** One log entry: the commands of a turn. */
+/** One Raft log entry, with the commands that the leader proposed in one turn. */
 export interface Batch extends BatchHeader {
   readonly commands: readonly Command[];
 }
@@ -14,7 +14,7 @@ export interface Batch extends BatchHeader {
 const version = 2;
 const slab = new Slab();
 
-/** `commands` are encoded already, as forwarded commands are: packing a batch decodes nothing. */
+/** `commands` are already encoded, as forwarded commands arrive, so building a batch decodes nothing. */
 export function encodeBatch(header: BatchHeader, commands: readonly Uint8Array[]): Uint8Array {
   let bytes = 40;
   for (const command of commands) bytes += command.length;
@@ -43,10 +43,10 @@ export function decodeBatch(bytes: Uint8Array): Batch {
   return { commands, ...header };
 }
 
-/** The format and the four numbers of 48 bits. */
+/** The format byte and four 48-bit numbers. */
 const fixedBytes = 25;
 
-/** The cluster version that an encoded batch commits, without decoding other commands; null: it commits none. */
+/** The cluster version that an encoded batch commits, or null if it commits none. Other commands are not decoded. */
 export function clusterVersionIn(bytes: Uint8Array): ClusterVersion | null {
   const reader = new ByteReader(bytes).skip(fixedBytes);
   reader.varint();

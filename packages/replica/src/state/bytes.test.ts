@@ -350,7 +350,7 @@ const results: readonly CommandResult[] = [
   { kind: 'updated', stamp: stamp(1), value: null },
 ];
 
-/** Nodes of one region are upgraded one by one, so each reads what the other one wrote. */
+/** The nodes of a region are upgraded one at a time, so old and new versions must read each other's bytes. */
 it('commands and results have the bytes that they always had, and are read again as they were', async () => {
   const lines: string[] = [];
   for (const command of Object.values<readonly Command[]>(examples).flat()) {

@@ -4,17 +4,22 @@ import { bool, count, record, type Field } from './record.ts';
 export type Release = number;
 
 export const currentRelease: Release = 4;
-/** The oldest release whose nodes can connect. A cluster writes its formats until it is finalized. */
+/**
+ * The oldest release whose nodes can connect. A cluster writes that release's formats until the upgrade is finalized.
+ */
 export const previousRelease: Release = 3;
 
 export function releaseText(release: Release): string {
   return `0.${release}`;
 }
 
-/** The release whose formats a cluster writes. It only rises. */
+/** The release whose formats a cluster writes. It never decreases. */
 export interface ClusterVersion {
   readonly release: Release;
-  /** An operator has finalized it, so every region adopts it. Otherwise new regions chose it, and an older cluster never adopts it. */
+  /**
+   * True if an operator finalized this version, so that every region adopts it. False if new regions chose it by
+   * default, in which case an older cluster never adopts it.
+   */
   readonly isOrdered: boolean;
 }
 

@@ -4,10 +4,11 @@ import { readClient } from './fields.ts';
 import { noteLayout, type Note } from './history/note.ts';
 import { count, oneOf, record, text, type Field } from './record.ts';
 
-/** The (client, sequence) of a command and how far its client has been answered. */
+/** Identifies a client's command by client ID and sequence number, so that retries can be deduplicated. */
 export interface CommandId {
   readonly client: ClientId;
   readonly sequence: number;
+  /** The client has received the responses to all lower sequence numbers, so their results can be dropped. */
   readonly answeredBelow: number;
   /** Needs the feature `idempotency`. */
   readonly idempotency?: Idempotency | undefined;
@@ -15,7 +16,10 @@ export interface CommandId {
   readonly note?: Note | undefined;
 }
 
-/** These precede the optional fields. The client ID begins with its length, which is larger. */
+/**
+ * Markers that precede the optional fields. They cannot be confused with the client ID, which begins with its larger
+ * length.
+ */
 const idempotencyMark = 0;
 const noteMark = 1;
 
@@ -42,7 +46,10 @@ const idempotencyLayout: Field<Idempotency> = {
   },
 };
 
-/** Spelled out: each node reads one for every write, and fields by their names cost several times as much. */
+/**
+ * Written by hand, because every node decodes an ID for every write, and the generic `record` codec is several times
+ * slower.
+ */
 export const commandId: Field<CommandId> = {
   write(w, id) {
     if (id.idempotency !== undefined) idempotencyLayout.write(w.u8(idempotencyMark), id.idempotency);

@@ -24,7 +24,7 @@ import { skipTagged } from './tagged.ts';
 
 export type { CommandId } from './command-id.ts';
 
-/** Writes of clients, which take effect once. */
+/** Client writes, which are deduplicated by their ID and produce a result. */
 export type AnsweredCommand =
   | WriteCommand
   | RemoveRemoteCommand
@@ -33,6 +33,7 @@ export type AnsweredCommand =
   | LeaseCommand
   | LockRegionCommand
   | PurgeCommand;
+/** All other commands that change the state. */
 type ChangingCommand =
   | PromoteCommand
   | ExpireCommand
@@ -46,7 +47,10 @@ type ChangingCommand =
   | FinalizeCommand
   | SplitCommand;
 
-/** What the log carries: deterministic input of the state machine. `commands/` has each with its bytes and what it does. */
+/**
+ * A command in the Raft log: the deterministic input of the state machine. `commands/` defines each one's encoding and
+ * effect.
+ */
 export type Command = AnsweredCommand | ChangingCommand;
 
 const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
@@ -70,11 +74,12 @@ const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
   ...finalization,
 };
 
+/** The registry entry of one kind of command. */
 interface Known {
   readonly kind: Command['kind'];
   readonly code: number;
   readonly plan: Plan;
-  /** For callers that hand it only commands of its kind. */
+  /** The compiler does not check that a command passed to it has this kind, so callers must. */
   readonly type: WriteType<AnsweredCommand> | ChangeType<ChangingCommand>;
   readonly hasId: boolean;
 }
@@ -88,7 +93,7 @@ for (const kind of Object.keys(types) as Command['kind'][]) {
   byCode[type.code] = known;
 }
 
-/** What a command does, or how it is answered. */
+/** The implementation of a command's kind. */
 export function typeOf({ kind }: Command): Known['type'] {
   return (byKind.get(kind) as Known).type;
 }
@@ -98,7 +103,7 @@ export function encodeCommand(writer: ByteWriter, command: Command): void {
   writeFields(plan, writer.u8(code), command);
 }
 
-/** In the first byte of a command, beside its code: tagged fields follow the command. This release defines none, and skips all. */
+/** A flag in a command's code byte: tagged fields follow the command. This release defines none, and skips them all. */
 const hasTaggedFields = 0x80;
 
 export function codeOf(command: Uint8Array): number {
@@ -120,7 +125,7 @@ function knownBy(first: number): Known {
   return known;
 }
 
-/** Kind and id of an encoded command, without decoding the rest; null if it has no id. */
+/** The kind and ID of an encoded command, without decoding the rest; null if it has no ID. */
 export function commandHead(
   bytes: Uint8Array,
 ): { readonly kind: Command['kind']; readonly client: ClientId; readonly sequence: number } | null {
@@ -147,14 +152,14 @@ function atOperation(promotion: Uint8Array): ByteReader {
   return reader.skip(reader.varint());
 }
 
-/** A promotion, which anything else is not. */
+/** Decodes a promotion. Throws a `DecodeError` for any other command. */
 export function decodePromote(reader: ByteReader): PromoteCommand {
   const command = decodeCommand(reader);
   if (command.kind !== 'promote') throw new DecodeError('not a promotion');
   return command;
 }
 
-/** They are held until they are applied. */
+/** Shared memory for encoded commands, which are kept until they are applied. */
 const slab = new Slab();
 
 export function commandBytes(command: Command): Uint8Array {
@@ -163,7 +168,7 @@ export function commandBytes(command: Command): Uint8Array {
   return writer.finish();
 }
 
-/** Room for the large ones, so that they are not copied while the writer grows. */
+/** The initial buffer size. It includes large values, so that the writer does not copy them as it grows. */
 function sizeHint(command: Command): number {
   if (command.kind === 'set') return 192 + command.key.length + command.value.length;
   if (command.kind === 'program') {

@@ -5,17 +5,17 @@ import { lonePutKeyOf, scans, singleKeysOf } from './program/shape.ts';
 import type { KeyRecords } from './values/key-records.ts';
 import type { RegionEntry } from './regions/region-entry.ts';
 
-/** What may be decoded for one log entry: a few milliseconds of work. */
+/** The most bytes that applying one log entry may decode: a few milliseconds of work. */
 const decodedBytesMax = 32 * 1_024;
 
-/** To copy a value, to keep it for a retry and to tell it, as a transaction does with what it reads, is so many times less work. */
+/** The cost of a byte that a transaction reads (copies, keeps for retries and returns), relative to decoding a byte. */
 const readShare = 1 / 64;
 
 const nothing: readonly string[] = [];
 
 /**
- * Values of other types than the register have to be decoded before they are changed, which takes a millisecond for some 8 KiB.
- * An entry is applied in one turn, so it must not change many that are large: this counts them.
+ * The decoding budget of one log entry. A value of any type except register must be decoded before it is changed, which
+ * takes about 1 ms per 8 KiB. An entry is applied in one turn, so it must not change many large values.
  */
 export class Decoding {
   readonly #records: KeyRecords;
@@ -30,7 +30,10 @@ export class Decoding {
     return this.#bytes;
   }
 
-  /** Counts `bytes` and those of the keys that are not decoded yet, unless that would be too much. What comes first has room. */
+  /**
+   * Charges `bytes`, plus the size of the keys that still need decoding, and returns true. If that would exceed the
+   * budget, charges nothing and returns false. The first charge always fits.
+   */
   hasRoomFor(keys: readonly string[], bytes = 0): boolean {
     let more = bytes;
     for (const key of keys) if (!this.#keys.has(key)) more += this.#records.bytesToDecode(key);
@@ -41,7 +44,7 @@ export class Decoding {
   }
 }
 
-/** What the reads of a transaction cost, counted like bytes to decode. */
+/** The cost of a transaction's reads, in equivalent bytes to decode. */
 export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undefined, records: KeyRecords): number {
   if (kind !== 'txn' && kind !== 'program') return 0;
   const txn = decodeCommand(new ByteReader(command));
@@ -60,12 +63,12 @@ function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number
   return branch.reduce((sum, { kind, key }) => sum + (kind === 'get' ? records.storedBytes(key) : 0), 0);
 }
 
-/** What it costs to move the values of deleted keys into the history, counted like bytes to decode. */
+/** The cost of moving the values of deleted keys into the history, in equivalent bytes to decode. */
 export function deletesToDecode(keys: readonly string[], records: KeyRecords): number {
   return Math.floor(keys.reduce((sum, key) => sum + records.storedBytes(key), 0) * readShare);
 }
 
-/** Keys of which a command changes or deletes what may be no register. */
+/** The keys that a command changes or deletes, and whose values may need decoding because they may not be registers. */
 export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefined): readonly string[] {
   if (kind === 'update' || kind === 'delete' || kind === 'txn') {
     const decoded = decodeCommand(new ByteReader(command));
@@ -77,7 +80,7 @@ export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefi
   return [decodePromote(new ByteReader(command)).write.key];
 }
 
-/** The same of an entry of another region's log. */
+/** Like {@link keysToDecode}, for an entry of another region's log. */
 export function keysToDecodeOf({ effects }: RegionEntry): readonly string[] {
   const keys: string[] = [];
   for (const { key, op } of effects) if (op.body.type !== 'register') keys.push(key);

@@ -7,20 +7,22 @@ import type { Retention } from './retention.ts';
 import { decodeConflict } from './values/ledger.ts';
 import type { CommandResult } from './result.ts';
 
-/** At most this many of a kind end with one command; the leader proposes the next one soon. */
+/** The most records of one kind that one command expires. The leader proposes another command soon for the rest. */
 const expireCountMax = 2_048;
-/** Of receipts more: they go page by page, and quorum-less writes are the fastest. */
+/**
+ * Receipts have a higher limit, because they are deleted a page at a time and quorum-less writes have the highest rate.
+ */
 const expireReceiptsMax = 131_072;
 
-/** Ends leases, lock delays, client sessions, idempotency keys, receipts and conflicts whose time is over. */
+/** Removes expired leases, lock delays, client sessions, idempotency keys, receipts, conflicts and tombstones. */
 export function expire(state: Machine, retention: Retention): void {
   const { header, store } = state;
   if (header.reseeding === null) {
-    // One whose keys a transaction holds ends after that.
+    // A lease whose keys are locked by a transaction expires after that transaction ends.
     const due = state.leases
       .due(header.clusterMs, expireCountMax)
       .filter((lease) => state.spanning.isIdle || !state.spanning.keepsOut(touchOfLease(state.leases, lease)));
-    // All keys are looked up first: a range that follows a change costs as much as there are changes.
+    // Look up all keys before ending any lease, because a range scan takes longer with each staged change before it.
     const isKeyed = (lease: string): boolean => state.leases.find(lease)?.keyless === null;
     const ended = due.map((lease) => ({ lease, keys: isKeyed(lease) ? state.leases.keysOf(lease) : undefined }));
     for (const { lease, keys } of ended) endLease(state, lease, keys);
@@ -42,8 +44,9 @@ export function expire(state: Machine, retention: Retention): void {
 }
 
 /**
- * A session that is unknown and was born this much after the horizon may still have been forgotten: activity is noted in
- * steps, and births are told in the furthest of the partitions' times.
+ * An unknown session that was created less than this long after the idle horizon may still have expired. Activity is
+ * recorded only in coarse steps, and a session's creation time comes from the partition whose cluster time is furthest
+ * ahead.
  */
 function birthMarginMs(idleMs: number): number {
   return Math.min(600_000, Math.floor(idleMs / 2));
@@ -68,7 +71,9 @@ function expireSessions(state: Machine, retention: Retention): void {
   }
 }
 
-/** What is still owed to a client is kept in its session. */
+/**
+ * Drops the oldest receipts. If a client has not acknowledged a write yet, its result moves to the client's session.
+ */
 function expireReceipts(state: Machine, { receiptCountMax }: Retention): void {
   for (const { dot, receipt, write } of state.receipts.trim(receiptCountMax, expireReceiptsMax)) {
     state.copies.forget(dot);

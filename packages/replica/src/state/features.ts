@@ -48,19 +48,22 @@ export const idempotencyFeature = 'idempotency';
  */
 export const safeEvictionFeature = 'safeEviction';
 
-/** Causal-context merge: regions join by the dots that each has seen, so none needs another's tombstones. See `joinValues`. */
+/**
+ * Causal-context merge: regions merge by the dots that each has seen, so none needs another's tombstones. See
+ * `joinValues`.
+ */
 export const namesFeature = 'names';
 
-/** Partitions split in two. */
+/** Partitions can be split in two. */
 export const splitFeature = 'split';
 
-/** Transactions over several partitions. */
+/** Cross-partition transactions. */
 export const spanningFeature = 'spanningTxn';
 
-/** Regions show what such a transaction of another one wrote once all of it is there. */
+/** A region reveals another region's cross-partition transaction only after all of its parts have arrived. */
 export const abroadFeature = 'txnAbroad';
 
-/** Members say where they stand and how much they take. */
+/** Members record their zone and weight, for partition placement. */
 export const zonesFeature = 'zones';
 
 /** The part of the state header that lists the features in use. */
@@ -68,11 +71,15 @@ interface FeaturesInUse {
   features: ReadonlySet<string>;
 }
 
-/** The feature is in use here: everybody could read it once, and whoever comes later has to. */
+/**
+ * Records that the state uses a feature. All members supported it at that point, and any later node must support it
+ * too.
+ */
 export function noteFeature(name: string, header: FeaturesInUse): void {
   if (!header.features.has(name)) header.features = new Set([...header.features, name]);
 }
 
+/** Records the features that a value needs. */
 export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
   for (const part of parts) {
     if (part.type !== 'register') {
@@ -85,6 +92,7 @@ export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: 
   }
 }
 
+/** True if the partition uses causal-context merge. */
 export function goesByNames({ features: used }: FeaturesInUse): boolean {
   return used.has(namesFeature);
 }

@@ -10,7 +10,10 @@ import {
   type RegionId,
 } from '@skerry/base';
 
-/** The last one read: the commands of one client mostly follow each other, and one string for all is compared at once. */
+/**
+ * The last client ID decoded. A client's commands are mostly consecutive, and reusing one string makes comparisons
+ * fast.
+ */
 let lastClient: ClientId | null = null;
 
 export function readClient(reader: ByteReader): ClientId {
@@ -35,7 +38,7 @@ export function readRegion(reader: ByteReader): RegionId {
 
 export function readList<T>(reader: ByteReader, read: (reader: ByteReader) => T): T[] {
   const count = reader.count();
-  // Most are so; the first push would make room for seventeen.
+  // Most lists have one item, and the first `push` would allocate room for 17.
   if (count === 1) return [read(reader)];
   const list: T[] = [];
   for (let left = count; left > 0; left--) list.push(read(reader));

@@ -7,26 +7,33 @@ import { decodeKeyRecord } from './values/key-record.ts';
 import { halvesOf, hasKey, type Slice } from './slice.ts';
 import type { StateMachine } from './state-machine.ts';
 
-/** Of one step: a millisecond or two. */
+/** The limits of one step, which takes 1 to 2 ms. */
 const stepRecords = 256;
 const stepBytes = 256 * 1_024;
 
 /**
- * Records that both halves go on with (see `store/keys.ts`): sessions, idempotency keys, leases, lock delays, receipts, region logs,
- * the history, and what is known of deletes. The ledger, the feed, members and places stay with the half that keeps the number.
+ * The kinds of records that both halves keep (see `store/keys.ts`): sessions, idempotency keys, leases, lock delays,
+ * receipts, region logs, the history and the records of deletes. The conflict ledger, feed, members and placement stay
+ * with the half that keeps the partition ID.
  */
 const shared: ReadonlySet<string> = new Set('HIJKLMNPcrxzeytagvdw');
 
-/** The generation in which the half that goes is put together; the other one has what a partition has before it is told anything. */
+/**
+ * The storage generation in which the new partition's state is built. Generation 0 has a partition's initial, empty
+ * state.
+ */
 export const halfGeneration = 1;
 
-/** The key that a record is about, if it goes with that key; `name` without partition and generation. */
+/**
+ * The user key of a record that moves with its key, otherwise null. `name` is the storage key without partition and
+ * generation.
+ */
 function keyOf(name: string): string | null {
   if (name.startsWith('k/')) return name.slice(2);
   return name.startsWith('q/') ? name.slice(name.indexOf('/', 2) + 1) : null;
 }
 
-/** The next records of a range, as copies. */
+/** Copies of the next records of a range, up to the limits of one step. */
 function stepOf({ store }: StateMachine, from: string, to: string): StorageRecord[] {
   const records: StorageRecord[] = [];
   let bytes = 0;
@@ -39,28 +46,33 @@ function stepOf({ store }: StateMachine, from: string, to: string): StorageRecor
 }
 
 /**
- * The half of a state that a split takes away, made by each holder for itself while the state goes on changing. Nothing of it counts before
- * {@link finish}; after a restart it is made anew.
+ * Builds the state of the partition that a split creates. Each replica copies the departing half locally, in steps,
+ * while the original state keeps changing. The copy has no effect until {@link finish}, and starts over after a
+ * restart.
  */
 export class HalfCopy {
   readonly #state: StateMachine;
   readonly #half: Slice;
   readonly #keys: StateKeys;
   readonly #isKept: boolean;
-  /** Names in storage that were written since they were copied, or may have been. */
+  /** The storage keys that may have been written since they were copied. */
   readonly #changed: Set<string> = new Set();
+  /** Stops tracking changes to the original state. */
   readonly stop: () => void;
-  /** null while what an earlier attempt left is deleted. */
+  /** The digests of the copied keys; null while the leftovers of an earlier attempt are being deleted. */
   #digests: Digests | null = null;
-  /** Where the next step begins; null: all was gone through. */
+  /** The storage key at which the next step begins; null when the scan is complete. */
   #next: string | null;
 
-  /** `isKept` false: this node has the half from elsewhere, and needs its sums alone. Then the state must stand still. */
+  /**
+   * If `isKept` is false, this node already has the new partition from another source, so only its digests are
+   * computed. The state must not change during the copy in that case.
+   */
   constructor(state: StateMachine, isKept: boolean) {
     this.#state = state;
     this.#isKept = isKept;
     this.#half = halvesOf({ id: state.partition, modulus: state.header.split.modulus })[1];
-    // No partition has a third generation.
+    // No partition uses generation 2, so that key range is empty.
     this.#keys = stateKeys(this.#half.id, isKept ? halfGeneration : 2);
     this.#next = this.#keys.from;
     this.stop = state.store.follow({ prefix: state.keys.from, changed: this.#changed });
@@ -87,7 +99,10 @@ export class HalfCopy {
     }
   }
 
-  /** Both halves are in the deferred writes, each with its header. The state is of no use afterwards. */
+  /**
+   * Completes the split, and stages both halves with their headers as deferred writes. The state must be reopened
+   * afterwards.
+   */
   finish(): void {
     const state = this.#state;
     const { store, header, keys } = state;
@@ -119,7 +134,7 @@ export class HalfCopy {
     this.#changed.clear();
   }
 
-  /** `known` null: the record is to be read. */
+  /** Copies one record if the new partition needs it. `known` is its value, or null to read it from storage. */
   #copy(name: string, known: Uint8Array | null): void {
     const { store, keys } = this.#state;
     const rest = name.slice(keys.from.length);
@@ -139,10 +154,10 @@ export class HalfCopy {
   }
 }
 
-/** Deletes the records of keys that a split took away, a few at a time. Nobody is shown them meanwhile. */
+/** Deletes, in steps, the records of keys that a split moved to another partition. Reads skip them in the meantime. */
 export class Sweep {
   readonly #state: StateMachine;
-  /** null: there are none. */
+  /** The storage key at which the next step begins; null if nothing is left to delete. */
   #next: string | null;
 
   constructor(state: StateMachine) {

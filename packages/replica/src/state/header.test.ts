@@ -11,7 +11,7 @@ import { noVoterRecord } from './regions/voter-record.ts';
 const stamp = (wallMs: number): Stamp => ({ wallMs, counter: 1, replica: replicaId(9) });
 const context = (...sequences: number[]): CausalContext =>
   CausalContext.of(sequences.map((sequence) => ({ replica: replicaId(21), sequence })));
-/** Of an element that was removed, and of a counter that was deleted. */
+/** Records a removed set element and a deleted counter. */
 function takenAway(dot: number, upTo: number): TakenAway {
   const taken = TakenAway.empty();
   const replica = replicaId(21);
@@ -24,7 +24,7 @@ function takenAway(dot: number, upTo: number): TakenAway {
 const [r1, r2] = [regionId('r1'), regionId('r2')];
 const config = { ...simpleConfig([nodeId('n1'), nodeId('n2')]), learners: [nodeId('n3')] };
 
-/** No two of its fields of one type have the same value. */
+/** All fields of the same type have different values, so that swapped fields are detected. */
 const full: StateHeader = {
   applied: 101,
   term: 3,
@@ -103,7 +103,7 @@ const full: StateHeader = {
 };
 const finalized: StateHeader = { ...full, clusterVersion: { release: 4, isOrdered: true }, voters: noVoterRecord };
 
-/** A context has no fields that a comparison would see. */
+/** Converts the contexts to text, because `toEqual` cannot see their private fields. */
 function shown(header: StateHeader): unknown {
   return { ...header, context: header.context.toText(), takenAway: header.takenAway.toText() };
 }

@@ -49,54 +49,58 @@ import {
 import { voterRecordLayout, type VoterRecord } from './regions/voter-record.ts';
 import { tagged } from './tagged.ts';
 
-/** The facts of a partition's applied state that are not under a key of their own; one record, written with the data. */
+/** The metadata of a partition's applied state. It is stored as one record, atomically with the data. */
 export interface StateHeader {
   /** Index and term of the last entry that the state contains. */
   applied: number;
   term: number;
   /** The group's members as of `applied`. */
   config: ConfigState;
-  /** Largest cluster time seen in an entry. */
+  /** The highest cluster time of any applied entry. */
   clusterMs: number;
-  /** Above every stamp in the state. */
+  /** An upper bound of all timestamps in the state. */
   clock: Stamp;
-  /** Dots that were promoted; each takes effect once. */
+  /** The dots of the writes that have been applied or promoted, so that each takes effect once. */
   context: CausalContext;
-  /** Last stamp that was clamped, by replica: keeps a node's own writes in order. */
+  /** The last clamped timestamp of each writer, which keeps that writer's writes in order (see `clampStamp`). */
   clampFloors: Map<ReplicaId, Stamp>;
-  /** Sessions born before this and not known were forgotten: nobody knows what they did. */
+  /**
+   * An unknown session that was created before this cluster time may have expired, so its writes cannot be
+   * deduplicated.
+   */
   sessionHorizonMs: number;
+  /** The same for quorum-less writes, whose sessions are kept longer. */
   sessionQuorumlessHorizonMs: number;
   /** Receipts and conflicts are numbered from `first` to `next - 1`. */
   receipts: { first: number; next: number };
   conflicts: { first: number; next: number };
-  /** The feed has all changes of entries from here on. */
+  /** The change feed is complete from this Raft index on. */
   feedFirst: number;
-  /** The incarnation under which each node was taken into this group. */
+  /** The incarnation with which each node was admitted to this group. */
   admitted: Map<NodeId, ReplicaId>;
-  /** Names this region's log of this partition; drawn from the first entry. 0: nothing was written yet. */
+  /** The ID of this region's log for this partition, derived from the first entry; 0 until the first write. */
   origin: ReplicaId;
-  /** Consistent writes take their dots from `origin`: the last one. */
+  /** The sequence of the last dot issued to a consistent write. Such dots have `origin` as their writer. */
   lastDot: number;
-  /** The logs of all origins, the own one included. */
+  /** The state of each region log, including this region's own. */
   origins: Map<ReplicaId, OriginState>;
   /** The other regions. */
   regions: Map<RegionId, RegionRecord>;
-  /** In which region a replica or origin writes, as far as is known. */
+  /** The region of each known writer ID or origin. */
   replicaRegions: Map<ReplicaId, RegionId>;
-  /** The highest stamp of a tombstone that was dropped. */
+  /** The highest timestamp of a collected tombstone. */
   collected: Stamp;
   /** A re-seeding that 0.1 began and did not finish (see `legacy/`), or null. */
   reseeding: Reseeding | null;
-  /** The last eviction after which it was re-seeded. */
+  /** The time of the last eviction after which the partition was re-seeded. */
   reseededFor: Stamp;
-  /** What writes that are applied have taken away, and `context` does not hold. */
+  /** The writes that applied operations have removed, but that have not arrived here and so are not in `context`. */
   takenAway: TakenAway;
-  /** Counts the tombstones that came by state exchange. */
+  /** The number of tombstones received through anti-entropy. */
   exchangedTombstones: number;
   /** See `legacy/tombstones.ts`. */
   legacyTombstones: LegacyTombstoneFacts;
-  /** Those in use here (see `features.ts`). */
+  /** The features that this state uses (see `features.ts`). */
   features: ReadonlySet<string>;
   split: SplitFacts;
   readonly history: HistoryFacts;
@@ -122,12 +126,14 @@ interface MergedAhead {
 }
 
 /**
- * - copies: each holder copies the half that is to go.
- * - closes: no transaction over several partitions is prepared any more; those that are have to end.
- * - due: the entry at `applied` has split it. No further one is applied before the halves are apart.
+ * The stages of a partition split:
+ * - `copies`: each replica copies the departing half.
+ * - `closes`: no new cross-partition transactions are prepared, and the prepared ones must finish.
+ * - `due`: the entry at `applied` splits the partition. No later entry is applied until the halves are separated.
  */
 const splitStages = ['none', 'copies', 'closes', 'due'] as const;
 
+/** The log entry at which the partition with this modulus split. */
 interface Cut {
   readonly modulus: number;
   readonly index: number;
@@ -135,14 +141,14 @@ interface Cut {
 }
 
 export interface SplitFacts {
-  /** Of the partition's slice (see `slice.ts`); 0: it never began to split. */
+  /** The modulus of the partition's hash range (see `slice.ts`); 0 if it has never begun to split. */
   readonly modulus: number;
   readonly stage: (typeof splitStages)[number];
-  /** Of partition 0: the region is to have so many partitions; 0: nobody has asked for more. */
+  /** Only in partition 0: the requested number of partitions for the region; 0 if no split was requested. */
   readonly wanted: number;
-  /** The entries at which slices split that this one comes of. */
+  /** The splits that produced this hash range, oldest first. */
   readonly cuts: readonly Cut[];
-  /** Of a root: counts the leases that were granted and revoked, for the rest of its family. */
+  /** Only in an initial partition: counts lease grants and revocations, so that its descendants can order them. */
   readonly leaseOrder: number;
 }
 
@@ -299,7 +305,7 @@ export function decodeHeader(bytes: Uint8Array): StateHeader {
   return { ...header, ...fields, clusterVersion, features, split, history: { ...noHistory(), ...history, ...later } };
 }
 
-/** The keys of a partition in this state. */
+/** Returns a predicate that tests whether a key belongs to the partition with this header. */
 export function ownerOf(partition: PartitionId, { split: { modulus } }: StateHeader): (key: string) => boolean {
   const slice = { id: partition, modulus };
   return modulus === 0 ? () => true : (key) => hasKey(slice, key);

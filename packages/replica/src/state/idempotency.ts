@@ -13,18 +13,23 @@ import { tagged } from './tagged.ts';
 export interface FirstAttempt {
   readonly fingerprint: string;
   readonly result: CommandResult;
-  /** Of the last operation that the attempt made; null if it changed nothing. */
+  /** The dot of the attempt's last operation; null if it changed nothing. */
   readonly dot: Dot | null;
 }
 
-/** For each value of a result, in order: the name of the shared value that stands for it, or null if the result has it. */
+/**
+ * For each value of a result, in order: the name of the shared value that replaces it, or null if it is stored inline.
+ */
 type SharedNames = readonly (string | null)[];
 
 interface StoredAttempt extends FirstAttempt {
   readonly shared?: SharedNames | undefined;
 }
 
-/** What the expiry of a record frees. Records from before the finalization have none, and do not count toward the limit. */
+/**
+ * The storage that a record frees when it expires. Records from before the finalization have none, and do not count
+ * toward the limit.
+ */
 interface Usage {
   readonly bytes?: number | undefined;
   readonly shared?: SharedNames | undefined;
@@ -89,7 +94,7 @@ export class IdempotencyRecords {
     return { ...attempt, result: restored };
   }
 
-  /** The result of a consistent attempt that must not be applied; null if it is the first one. */
+  /** The result for a consistent retry, which must not be applied; null if this is the first attempt. */
   replay(idempotency: Idempotency): CommandResult | null {
     const first = this.find(idempotency);
     if (first === null) return null;
@@ -97,7 +102,7 @@ export class IdempotencyRecords {
     return first.result.kind === 'promoted' ? { kind: 'applied', stamp: first.result.stamp } : first.result;
   }
 
-  /** Runs a consistent write, unless an earlier attempt has. */
+  /** Runs a consistent write, or replays the result of an earlier attempt. */
   once(idempotency: Idempotency, write: () => CommandResult): CommandResult {
     const replayed = this.replay(idempotency);
     if (replayed !== null) return replayed;
@@ -114,7 +119,7 @@ export class IdempotencyRecords {
     return result;
   }
 
-  /** A failed write leaves no trace (I14), so its key can be used again. */
+  /** Records a first attempt. A failed write is not recorded (I14), so its key can be used again. */
   add({ name, fingerprint, keepMs }: Idempotency, result: CommandResult, last: Dot | null): void {
     if (result.kind === 'error' || result.kind === 'notApplied' || 'isPassing' in result) return;
     const expiresMs = this.#header.clusterMs + keepMs;
@@ -142,7 +147,7 @@ export class IdempotencyRecords {
     return clusterMs >= this.#nextExpiryMs;
   }
 
-  /** Deletes up to `limit` records whose time is over. */
+  /** Deletes up to `limit` expired records. */
   expire(limit: number): void {
     const { clusterMs } = this.#header;
     if (!this.isAnyDue(clusterMs)) return;
@@ -192,8 +197,8 @@ function withValues(
 }
 
 /**
- * False for a document's chunk. Later changes may already build on a pending chunk, and would never show without it. Automerge itself
- * applies equal changes once.
+ * True if a repeated pending write can be dropped. A document's chunk cannot: later changes may already depend on it,
+ * and would never become visible without it. Automerge itself deduplicates equal changes.
  */
 export function mayDropRepeated({ body }: Operation): boolean {
   return body.type !== 'document';

@@ -3,27 +3,32 @@ import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { StateHeader } from './header.ts';
 
-/** What the state machine gives to each of its parts. */
+/** The dependencies that the state machine passes to each of its components. */
 export interface MachineParts {
   readonly keys: StateKeys;
   readonly store: StagedStore;
   readonly header: StateHeader;
   readonly region: RegionId;
   readonly partition: PartitionId;
-  /** False: the key has gone to another partition by a split. */
+  /** False for a key that a split has moved to another partition. */
   readonly owns: (key: string) => boolean;
 }
 
-/** The leader's readings that all commands of an entry share, which make applying them deterministic. */
+/**
+ * The leader's clock readings and settings, which all commands of an entry share so that applying them is
+ * deterministic.
+ */
 export interface BatchHeader {
   /** The leader's wall clock. */
   readonly wallMs: number;
-  /** Stamps of promoted writes may not lie beyond this: wallMs + the leader's maxClockSkewMs. */
+  /** The upper limit for timestamps of promoted writes: `wallMs` plus the leader's `maxClockSkewMs`. */
   readonly clampMs: number;
-  /** The partition's cluster time (thesis 6.3): advances with the leaders' monotonic clocks alone. */
+  /**
+   * The partition's cluster time, which advances only with the leaders' monotonic clocks (Raft thesis, section 6.3).
+   */
   readonly clusterMs: number;
-  /** The leader that proposed it; consistent writes carry stamps of this replica. */
+  /** The leader that proposed the entry. The timestamps of consistent writes carry this ID. */
   readonly replica: ReplicaId;
-  /** The leader's limit of a value's size: every replica uses the same. */
+  /** The leader's limit on a value's size, so that every replica uses the same limit. */
   readonly valueBytesMax: number;
 }

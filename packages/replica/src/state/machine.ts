@@ -20,12 +20,12 @@ import type { SpanningName } from './transactions/spanning-txn.ts';
 import type { Spanning } from './transactions/spanning.ts';
 import type { Values } from './values/values.ts';
 
-/** What the commands of one log entry come to, beside the changes of values. */
+/** The results of one log entry's commands, apart from the changes to values. */
 export interface Outcome {
   readonly results: { readonly id: CommandId; readonly result: CommandResult }[];
-  /** Dots that are settled now: whoever holds such a pending write lets go of it. */
+  /** The pending writes whose outcome is now final, so that the nodes that store them can drop them. */
   readonly settled: { readonly dot: Dot; readonly key: string }[];
-  /** Transactions with another home that are known to have ended. */
+  /** The cross-partition transactions that are known to have ended, and whose home is another partition. */
   readonly ended: SpanningName[];
   membersChanged: boolean;
   regionsChanged: boolean;
@@ -33,7 +33,7 @@ export interface Outcome {
   conflictsDropped: number;
 }
 
-/** The state of one partition as commands work on it. */
+/** The state of one partition, as commands see it. */
 export interface Machine {
   readonly partition: PartitionId;
   readonly keys: StateKeys;
@@ -49,34 +49,43 @@ export interface Machine {
   readonly values: Values;
   readonly regions: Regions;
   readonly spanning: Spanning;
-  /** Of backups that are being taken from this replica. They are no part of the state. */
+  /** The recordings of backups in progress on this replica. They are not replicated state. */
   readonly recordings: ReadonlySet<Recording>;
   readonly outcome: Outcome;
-  /** False: the key has gone to another partition by a split. */
+  /** False for a key that a split has moved to another partition. */
   readonly owns: (key: string) => boolean;
-  /** The session, made when it is new; null if it may be one that was forgotten. */
+  /**
+   * Finds or creates the client's session. Returns null if it is unknown and older than `horizonMs`, because it may
+   * have expired.
+   */
   sessionOf(id: CommandId, horizonMs: number): Session | null;
-  /** The same under a name that the partitions give: no client could take a new one, so it is never too old. */
+  /**
+   * Like {@link sessionOf}, for IDs that partitions use among themselves. No client could renew such an ID, so it is
+   * never too old.
+   */
   ownSessionOf(id: CommandId): Session;
-  /** What a write came to that is done; null: its client has had the answer. */
+  /** The result of a completed write; null if the client has acknowledged it and it was dropped. */
   resultOf(session: Session, id: CommandId): CommandResult | null;
 }
 
-/** What every command says of itself: one entry per kind, in one file per family. */
+/** The definition of one kind of command. Related kinds share a file in `commands/`. */
 interface Described<C> {
-  /** Stands before it in the log and on the disk: never reuse one. */
+  /** The first byte of the encoded command, in the log and on disk. Never reuse a code. */
   readonly code: number;
   readonly fields: Fields<Omit<C, 'kind'>>;
-  /** Reads `fields` into one object literal, which is several times as fast: for commands that every node applies in bulk. */
+  /**
+   * Decodes `fields` into one object literal, which is several times faster. Use it for commands that every node
+   * applies in bulk.
+   */
   readonly read?: (reader: ByteReader) => C;
 }
 
-/** A client's write: it takes effect once, and its answer is kept until the client has it. */
+/** A client's write. It takes effect once, and its result is kept until the client acknowledges it. */
 export interface WriteType<C> extends Described<C> {
   answer(machine: Machine, command: C): CommandResult;
 }
 
-/** Anything else that changes the state. */
+/** Any other command that changes the state. */
 export interface ChangeType<C> extends Described<C> {
   apply(machine: Machine, command: C): void;
 }
@@ -88,12 +97,12 @@ export type Changes<C extends { readonly kind: string }> = {
   readonly [Kind in C['kind']]: ChangeType<Extract<C, { readonly kind: Kind }>>;
 };
 
-/** The committed value; null: there never was one, or its tombstone is forgotten. */
+/** The committed value; null if the key never existed or its tombstone was collected. */
 export function valueAt({ values }: Machine, key: string): Value | null {
   return values.read(key)?.value ?? null;
 }
 
-/** What a transaction's `get`, or a refused swap, reports of the key. */
+/** The value and timestamp that a transaction's `get` or a refused swap returns for the key. */
 export function registerAt(machine: Machine, key: string): Omit<TxnResult, 'key'> {
   const current = valueAt(machine, key);
   const value = registerValue(current);

@@ -4,7 +4,7 @@ import { dotToText, stampToText, type Dot, type Stamp } from '@skerry/crdt';
 import type { CommandId } from './command-id.ts';
 import { meant, rankOf, shown, type Slice } from './slice.ts';
 
-/** The form that `parseReceipt` reads, of a write in this slice. */
+/** Formats the receipt of a write in `slice`, as `parseReceipt` reads it. */
 export function formatReceipt(
   { region, partitionCount: roots }: { readonly region: RegionId; readonly partitionCount: number },
   slice: Slice,
@@ -13,7 +13,7 @@ export function formatReceipt(
   return `${region}:${slice.id % roots}:${dotToText(shown.dot(dot, rankOf(slice, roots)))}`;
 }
 
-/** null: not a receipt of this region. */
+/** Parses a receipt. Returns null if it is malformed or belongs to another region. */
 export function ownReceipt(
   text: string,
   region: RegionId,
@@ -25,7 +25,7 @@ export function ownReceipt(
   return { slice: meant.slice(receipt.dot, receipt.partition, partitionCount), dot, dotText: dotToText(dot) };
 }
 
-/** null: not a ticket of this region. */
+/** Parses a ticket. Returns null if it is malformed or belongs to another region. */
 export function ownTicket(
   text: string,
   region: RegionId,
@@ -37,7 +37,7 @@ export function ownTicket(
   return { partition, id: { client, sequence, answeredBelow: acknowledges === true ? sequence : 0 } };
 }
 
-/** The version that users see for a stamp. */
+/** The version string that users see for a timestamp. */
 export function versionOf(stamp: Stamp | null): string | null {
   return stamp === null ? null : stampToText(stamp);
 }

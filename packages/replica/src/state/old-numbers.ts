@@ -3,18 +3,19 @@ import { IntervalSet } from '@skerry/crdt';
 import { hex, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
-/** Numbers on one page. */
+/** The sequence numbers per page. */
 export const pageNumbers = 1_024;
 
-/** What became of the quorum-less writes among some numbers of a client. */
+/** The sequence numbers of a client's quorum-less writes that were promoted, and the subset that was superseded. */
 export interface Promoted {
   readonly promoted: IntervalSet;
   readonly superseded: IntervalSet;
 }
 
 /**
- * A client numbers its writes to all slices of a root in one row, so each slice hears of a number here and there. Kept with the session they
- * would be written again with each save, ever more of them. The old ones stand on pages, which are read if a copy of a write comes that late.
+ * Stores the older sequence numbers of client sessions in pages. A client uses one sequence for all descendants of an
+ * initial partition, so after a split, each partition sees numbers with many gaps. In the session record, this growing
+ * set would be rewritten with every save. A page is read only if a duplicate of an old write arrives.
  */
 export class OldNumbers {
   readonly #from: string;
@@ -25,7 +26,7 @@ export class OldNumbers {
     this.#store = store;
   }
 
-  /** The page that `sequence` is on. */
+  /** The page that contains `sequence`. */
   read(client: ClientId, sequence: number): Promoted {
     const record = this.#store.get(this.#keyOf(client, sequence));
     if (record === undefined) return { promoted: new IntervalSet(), superseded: new IntervalSet() };
@@ -33,7 +34,7 @@ export class OldNumbers {
     return { promoted: IntervalSet.decode(reader), superseded: IntervalSet.decode(reader) };
   }
 
-  /** Adds those of `all` that lie below `until`. */
+  /** Adds the numbers in `all` that are below `until`. */
   add(client: ClientId, all: Promoted, until: number): void {
     const pages: Map<number, Promoted> = new Map();
     for (const kind of ['promoted', 'superseded'] as const)

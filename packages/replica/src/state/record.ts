@@ -22,26 +22,26 @@ import {
 } from '@skerry/crdt';
 import { readClient, readNode, readRegion } from './fields.ts';
 
-/** How something stands in bytes: said once, for both ways. What is read may be a view of the input. */
+/** A binary codec for one type. A decoded value may be a view of the input. */
 export interface Field<T> {
   write(w: ByteWriter, value: T): void;
   read(r: ByteReader): T;
 }
 
-/** Every field of `T`, in the order in which they stand. */
+/** A codec for each field of `T`, in encoding order. */
 export type Fields<T> = { readonly [Name in keyof T]-?: Field<T[Name]> };
 
 export const text: Field<string> = { write: (w, value) => w.text(value), read: (r) => r.text() };
 export const bytes: Field<Uint8Array> = { write: (w, value) => w.bytes(value), read: (r) => r.bytes() };
 export const bool: Field<boolean> = { write: (w, value) => w.bool(value), read: (r) => r.bool() };
-/** A count, a number of something, or a time that is short. */
+/** A varint, for counts, indexes and short durations. */
 export const count: Field<number> = { write: (w, value) => w.varint(value), read: (r) => r.varint() };
 export const client: Field<ClientId> = { write: (w, value) => w.text(value), read: readClient };
 export const node: Field<NodeId> = { write: (w, value) => w.text(value), read: readNode };
 export const region: Field<RegionId> = { write: (w, value) => w.text(value), read: readRegion };
-/** Milliseconds, or anything else of 48 bits. */
+/** A 48-bit number, such as a time in milliseconds. */
 export const wide: Field<number> = { write: (w, value) => w.u48(value), read: (r) => r.u48() };
-/** An incarnation of a node, or a log. */
+/** The ID of a node's incarnation or of a region log. */
 export const replica: Field<ReplicaId> = {
   write: (w, value) => w.u48(value),
   read: (r) => replicaId(r.u48()),
@@ -77,7 +77,7 @@ export function optional<T>(field: Field<T>): Field<T | null> {
   };
 }
 
-/** As {@link optional}, of a property that is there or not. */
+/** Like {@link optional}, for a property that is `undefined` rather than null when it is absent. */
 export function absentable<T>(field: Field<T>): Field<T> {
   return {
     write(w, value: T | undefined) {
@@ -102,7 +102,7 @@ export function list<T>(field: Field<T>): Field<readonly T[]> {
   };
 }
 
-/** `order`: of the keys; absent: as they stand in the map. */
+/** Entries are written with their keys sorted by `order`, or in insertion order without it. */
 export function map<K, V>(key: Field<K>, value: Field<V>, order?: (a: K, b: K) => number): Field<Map<K, V>> {
   const entry = list(pair(key, value));
   return {
@@ -121,7 +121,7 @@ function pair<K, V>(key: Field<K>, value: Field<V>): Field<readonly [K, V]> {
   };
 }
 
-/** One of a few texts, as its place among them. */
+/** One string from a fixed list, encoded as its index. `what` names the field in errors. */
 export function oneOf<T extends string>(what: string, texts: readonly T[]): Field<T> {
   return {
     write: (w, value) => w.u8(texts.indexOf(value)),
@@ -138,11 +138,12 @@ export function record<T extends object>(fields: Fields<T>): Field<T> {
   return { write: (w, value) => writeFields(plan, w, value), read: (r) => readFields(plan, r, {}) as T };
 }
 
-/** Values by key, as states are exchanged. */
+/** Encoded values by key, as anti-entropy exchanges them. */
 export const valuesLayout: Field<readonly { readonly key: string; readonly value: Uint8Array }[]> = list(
   record<{ readonly key: string; readonly value: Uint8Array }>({ key: text, value: bytes }),
 );
 
+/** The fields of a record, as a list in encoding order. */
 export type Plan = readonly (readonly [name: string, field: Field<unknown>])[];
 
 export function planOf(fields: object): Plan {
@@ -161,7 +162,7 @@ export function readFields(plan: Plan, r: ByteReader, into: Record<string, unkno
   return into;
 }
 
-/** Alternatives by their `kind`, each with the byte that tells it and its fields. Never reuse a byte. */
+/** The variants of a union by `kind`, each with its tag byte and its fields. Never reuse a tag. */
 export type Alternatives<T extends { readonly kind: string }> = {
   readonly [Kind in T['kind']]: readonly [
     tag: number,

@@ -1,4 +1,7 @@
-/** Log indexes at which a partition took part in a cross-partition transaction; null: not while it was recorded. */
+/**
+ * The log indexes at which a partition voted on and committed a cross-partition transaction; null for a step outside
+ * the recording.
+ */
 export interface RecordedTransaction {
   readonly name: string;
   readonly voted: number | null;
@@ -9,8 +12,8 @@ export interface RecordedTransaction {
 export type RecordedKey = readonly [key: string, record: Uint8Array | null];
 
 /**
- * What one replica applies for a short time, in memory only. A backup uses it to move a storage view forward to a point at which every
- * cross-partition transaction is whole.
+ * A short-lived, in-memory record of the changes that one replica applies. A backup uses it to roll a storage view
+ * forward to a point at which no cross-partition transaction is partly applied.
  */
 export class Recording {
   readonly #recordOf: (key: string) => Uint8Array | null;
@@ -39,7 +42,10 @@ export class Recording {
     this.#entries.push({ index, keys: this.#read(keys) });
   }
 
-  /** The last records of the keys that changed in the entries `after` < index <= `upTo`, then in the transactions `completed`. */
+  /**
+   * The latest records of the keys that changed in the entries with `after` < index <= `upTo`, and then in the
+   * transactions `completed`.
+   */
   changes({ after, upTo, completed }: { after: number; upTo: number; completed: readonly string[] }): RecordedKey[] {
     const entries = this.#entries.filter(({ index }) => after < index && index <= upTo);
     const transactions = completed.flatMap((name) => this.#transactions.get(name) ?? []);

@@ -20,33 +20,45 @@ import { failureLayout } from './command-id.ts';
 import type { LeaseOrder } from './leases/lease-order.ts';
 import { programResultFields, type ProgramResult } from './program/layout.ts';
 
-/** What a command came to. Kept per (client, sequence) until the client has it, so that a retry gets the same. */
+/**
+ * The result of a command. It is kept by client and sequence until the client acknowledges it, so that a retry gets the
+ * same result.
+ */
 export type CommandResult =
   | { readonly kind: 'applied'; readonly stamp: Stamp | null }
-  /** A swap whose old value did not match: what was there. */
+  /** A swap whose expected value did not match, with the current value. */
   | { readonly kind: 'refused'; readonly value: Uint8Array | null; readonly stamp: Stamp | null }
   | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnResult[] }
   | ProgramResult
   | { readonly kind: 'lease'; readonly ttlMs: number }
-  /** Of a lease without a key: the partition's revision after the command. */
+  /** The result for a keyless lease, with the partition's revision after the command. */
   | { readonly kind: 'leaseAt'; readonly ttlMs: number; readonly revision: number }
-  /** Of a partition that has split: the others of its family are to do the same. `isFound` false: there was nothing to revoke. */
+  /**
+   * A grant or revocation in a partition that has split, which its descendants must repeat. `isFound` is false if there
+   * was no lease to revoke.
+   */
   | ({ readonly kind: 'leaseOrder'; readonly isFound: boolean } & LeaseOrder)
-  /** A write of another type than the register, and the value after it; null: not told. */
+  /**
+   * A write to a type other than register, with the new value. `value` is null for sets and documents, which may be
+   * large.
+   */
   | { readonly kind: 'updated'; readonly stamp: Stamp; readonly value: Value | null }
-  /** A write that would have taken more than there is, and the value as it is; null: there is none. */
+  /** A write that would have taken more than is available, with the current value, or null if the key has none. */
   | { readonly kind: 'declined'; readonly stamp: Stamp | null; readonly value: Value | null }
   /** `revision` is the latest one. A compaction is refused if its revision is `compacted` already, or lies in the `future`. */
   | { readonly kind: 'compact'; readonly verdict: 'applied' | 'compacted' | 'future'; readonly revision: number }
   | Rejection
-  /** A condition that the server evaluated, as recorded under an idempotency key. Only a finalized cluster has this result. */
+  /**
+   * A failed condition that the server evaluated, as recorded under an idempotency key. Only a finalized cluster has
+   * this result.
+   */
   | { readonly kind: 'conditionFailed'; readonly failure: FailedCondition }
   /** The idempotency key belongs to a different write. */
   | { readonly kind: 'keyReused' }
-  /** The fence was first. */
+  /** A fence was committed before the write. */
   | { readonly kind: 'notApplied' }
   | { readonly kind: 'error'; readonly code: CommandErrorCode }
-  /** A quorum-less write was promoted; its receipt says the rest. */
+  /** A quorum-less write was promoted. Its receipt has the details. */
   | { readonly kind: 'promoted'; readonly stamp: Stamp | null; readonly dot: Dot };
 
 /** An error whose message depends on the state. The command has changed nothing. */
@@ -55,7 +67,7 @@ export interface Rejection {
   readonly code: (typeof rejectionCodes)[number];
   readonly detail: string;
 }
-/** Stored by their places. */
+/** Encoded by index, so only append to this list. */
 const rejectionCodes = [
   'WRONG_LOCK_REGION',
   'PREFIX_LEASED',
@@ -66,13 +78,16 @@ const rejectionCodes = [
   'HISTORY_DISABLED',
 ] as const;
 
-/** Of a transaction that read much and wrote nothing: a retry reads anew, so nobody keeps what the first one found. */
+/** The result of a read-only transaction that read a lot. It is not stored, and a retry reads again. */
 export type PassingResult = Extract<CommandResult, { readonly kind: 'txn' }> & { readonly isPassing: true };
 
-/** A result that holds a value, with the key of that value, which access control needs. Results that 0.2 stored lack it. */
+/**
+ * A result that contains a value, with that value's key, which access control needs. Results that 0.2 stored lack the
+ * key.
+ */
 export type KeyedResult = CommandResult & { readonly subject: string };
 
-/** The key whose value a result holds; null if it is not known. */
+/** The key whose value a result contains; null if it is not known. */
 export function subjectOf(result: object): string | null {
   return (result as Partial<KeyedResult>).subject ?? null;
 }
@@ -93,7 +108,9 @@ export type CommandErrorCode = Extract<
   | 'LIMIT_EXCEEDED'
   | 'TXN_TOO_LARGE'
 >;
-/** Stored by their places. In the votes of transactions, the place behind these is taken. */
+/**
+ * Encoded by index. Transaction votes use the next index for `MOVED`, so appending a code would change their encoding.
+ */
 export const errorCodes: readonly CommandErrorCode[] = [
   'LEASE_NOT_FOUND',
   'LEASE_EXISTS',
@@ -143,13 +160,13 @@ export function encodeResult(result: CommandResult): Uint8Array {
   return (subject === null ? writer : writer.text(subject)).finish();
 }
 
-/** The size of what a transaction or program read. */
+/** The size of the values that a transaction or program read. */
 export function readBytes(result: CommandResult): number {
   if (result.kind === 'program') return programResultBytes(result);
   return result.kind === 'txn' ? result.results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;
 }
 
-/** True for results of some tens of bytes, whatever they tell of. */
+/** True for results whose size is bounded by a few dozen bytes. */
 export function isSmallResult(result: CommandResult): boolean {
   const { kind } = result;
   if (kind === 'conditionFailed') return false;

@@ -1,6 +1,6 @@
 import { count, record, type Field } from './record.ts';
 
-/** The leader's settings for what is kept how long, so that every replica uses the same. */
+/** The leader's retention settings. They travel in the log, so that every replica expires the same records. */
 export interface Retention {
   readonly sessionIdleMs: number;
   readonly sessionIdleQuorumlessMs: number;

@@ -7,43 +7,67 @@ import { decodeResult, encodeResult, isSmallResult, readBytes, resultLayout, typ
 import type { CommandId } from './command-id.ts';
 import { OldNumbers, pageNumbers } from './old-numbers.ts';
 
-/** Results owed to one client in one partition (thesis 6.3). */
+/**
+ * A client's session in one partition, which deduplicates its writes and keeps their results (Raft thesis, section
+ * 6.3).
+ */
 export interface Session {
-  /** Cluster time of the last command, coarse: it moves in steps of {@link activeStepMs}. */
+  /** The cluster time of the last command. It advances only in steps of at least {@link activeStepMs}. */
   lastActiveMs: number;
-  /** It made quorum-less writes, of which a node that is cut off may hold copies for long. */
+  /** The client has made quorum-less writes, whose duplicates a partitioned node may keep for a long time. */
   quorumless: boolean;
-  /** Sequences below were answered to the client; a consistent command of such a sequence is too late to apply. */
+  /**
+   * The client has received the responses to all lower sequences. A consistent command with such a sequence is not
+   * applied.
+   */
   answeredBelow: number;
-  /** Sequences that took effect or were fenced: it is what makes a dot's second copy harmless. */
+  /**
+   * The sequences that took effect or were fenced. A duplicate of such a write has no effect, even under another dot.
+   */
   done: IntervalSet;
-  /** Those of `done` that are promoted quorum-less writes. */
+  /** The subset of `done` that are promoted quorum-less writes. */
   promoted: IntervalSet;
-  /** Those of `promoted` that were superseded: what to tell of a second copy when the first result is forgotten. */
+  /**
+   * The subset of `promoted` that was superseded. It gives a duplicate's outcome after the original's result has been
+   * dropped.
+   */
   superseded: IntervalSet;
-  /** Of the sequences below, those that were promoted stand in {@link OldNumbers}, and the others are forgotten; 0 until a split. */
+  /**
+   * Below this sequence, promoted writes have moved to {@link OldNumbers}, and other writes are forgotten. It is 0
+   * until a split.
+   */
   pagedBelow: number;
   /**
-   * The session was forgotten and is known again only because a node that was cut off handed in a quorum-less write.
-   * Nobody knows what else it did, so it makes no consistent write any more.
+   * The session had expired, and was recreated when a partitioned node submitted one of its quorum-less writes. Its
+   * other writes are unknown, so its consistent writes are rejected.
    */
   revived: boolean;
-  /** Results from `answeredBelow` on. Small ones are saved with the session, as they are soon gone again. */
+  /**
+   * The results from `answeredBelow` on. Small ones are saved inside the session record, because they are short-lived.
+   */
   readonly results: NumberTable<CommandResult>;
-  /** The sequences of the results that storage has as records of their own. */
+  /** The sequences whose results are stored as separate records. */
   readonly saved: Set<number>;
   dirty: boolean;
 }
 
-/** Sessions are indexed by activity in steps, so that a busy one does not rewrite its index record all the time. */
+/**
+ * Sessions are indexed by their last activity in steps of this size, so that a busy session rarely rewrites its index
+ * record.
+ */
 export const activeStepMs = 60_000;
 const cachedMax = 4_096;
-/** With more ranges than this, a session of a partition that has split puts its old numbers away. */
+/**
+ * In a partition that has split, a session with more ranges in `done` moves its old sequences to {@link OldNumbers}.
+ */
 const rangesMax = 512;
-/** A result of so much does not wait until the session is saved: a hundred of them at once would hold everybody up. */
+/**
+ * A larger result is saved immediately, because saving a hundred of them together with their sessions would stall the
+ * node.
+ */
 const largeBytes = 64 * 1_024;
 
-/** The sessions of one partition: records in storage, the busy ones decoded. */
+/** The client sessions of one partition. They are stored as records, and the active ones are cached in decoded form. */
 export class Sessions {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
@@ -57,7 +81,10 @@ export class Sessions {
     this.#old = isSplit ? new OldNumbers(keys, store) : null;
   }
 
-  /** What became of a write that may be a quorum-less one; null: nothing yet. `done`: it was none, or was fenced. */
+  /**
+   * The outcome of a write that may be quorum-less; null if it has none yet. `done` means that it was a consistent
+   * write, or was fenced.
+   */
   fateOf({ client, sequence }: Pick<CommandId, 'client' | 'sequence'>): 'done' | 'promoted' | 'superseded' | null {
     const session = this.find(client);
     if (session === null) return null;
@@ -84,8 +111,8 @@ export class Sessions {
   }
 
   create(client: ClientId, { clusterMs, revived }: { clusterMs: number; revived: boolean }): Session {
-    // Cluster time goes back by what was not yet in the log when all nodes restart. Were a session that was born before
-    // forgotten before its birth, it would be taken for new.
+    // Cluster time can go back when all nodes restart, by the amount that was not yet logged. A session must not expire
+    // before its own creation time, or it would be mistaken for a new one.
     const session = emptySession(Math.max(clusterMs, sessionBirthMs(client)));
     session.revived = revived;
     this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
@@ -94,7 +121,9 @@ export class Sessions {
     return session;
   }
 
-  /** A command of this client was applied at `clusterMs`. */
+  /**
+   * Records that a command of this client was applied at `clusterMs`, and drops the results that it has acknowledged.
+   */
   touch(
     client: ClientId,
     session: Session,
@@ -110,7 +139,9 @@ export class Sessions {
     this.#markDirty(client, session);
   }
 
-  /** From now on the session is kept as long as a node that is cut off may hold copies of its writes. */
+  /**
+   * Gives the session the longer retention, because a partitioned node may keep duplicates of its quorum-less writes.
+   */
   setQuorumless(client: ClientId, session: Session): void {
     if (session.quorumless) return;
     this.#store.deferDelete(this.#activeKey(client, session));
@@ -125,7 +156,9 @@ export class Sessions {
     this.#markDirty(client, session);
   }
 
-  /** A quorum-less write took effect. Its result is its receipt, as long as that is kept. */
+  /**
+   * Records that a quorum-less write was promoted. Its receipt serves as its result for as long as the receipt is kept.
+   */
   promoted(
     client: ClientId,
     session: Session,
@@ -137,7 +170,7 @@ export class Sessions {
     this.#markDirty(client, session);
   }
 
-  /** Keeps a result until the client has been answered. */
+  /** Keeps a result until the client acknowledges it. */
   owe(client: ClientId, session: Session, { sequence, result }: { sequence: number; result: CommandResult }): void {
     if (sequence < session.answeredBelow || 'isPassing' in result) return;
     session.results.set(sequence, result);
@@ -162,7 +195,7 @@ export class Sessions {
     );
   }
 
-  /** The index records of those sessions. Each key ends with the client ID. */
+  /** The storage ranges of the index records of idle sessions. Each key ends with the client ID. */
   idleRanges(horizonMs: number, quorumlessHorizonMs: number): StorageRange[] {
     const keys = this.#keys;
     return [
@@ -171,7 +204,7 @@ export class Sessions {
     ];
   }
 
-  /** Writes what changed into the deferred writes; call before they enter a batch. */
+  /** Stages the changed sessions as deferred writes. Call it before those writes are put into a storage batch. */
   save(): void {
     for (const [client, session] of this.#dirty) {
       this.#store.defer(this.#keys.session(client), encodeSession(session));
@@ -187,7 +220,10 @@ export class Sessions {
     }
   }
 
-  /** Walks the shorter of the sequences passed and the results owed: a busy client moves on by a few at a time. */
+  /**
+   * Drops acknowledged results. It iterates over the acknowledged sequences or the stored results, whichever are fewer,
+   * because a busy client acknowledges only a few at a time.
+   */
   #forgetAnswered(client: ClientId, session: Session, answeredBelow: number): void {
     const { results } = session;
     if (answeredBelow - session.answeredBelow <= results.size) {
@@ -208,11 +244,15 @@ export class Sessions {
     results.delete(sequence);
   }
 
-  /** A consistent write below `answeredBelow` is refused without a look at `done`. */
+  /**
+   * Moves old sequences to {@link OldNumbers}. Dropping them from `done` is safe, because a consistent write below
+   * `answeredBelow` is refused anyway.
+   */
   #putAway(client: ClientId, session: Session, old: OldNumbers): void {
     const until = session.answeredBelow - (session.answeredBelow % pageNumbers) - pageNumbers;
     if (until <= session.pagedBelow) return;
-    // A row without gaps, of before the split, costs little where it is, and would take any number of pages.
+    // Keep long contiguous ranges, from before the split, in the session. They are cheap there, and could fill any
+    // number of pages.
     const rows = new IntervalSet();
     for (const [from, to] of session.promoted.ranges()) if (to - from >= pageNumbers) rows.addRange(from, to);
     old.add(client, { promoted: session.promoted.minus(rows), superseded: session.superseded.minus(rows) }, until);
@@ -236,7 +276,10 @@ export class Sessions {
   }
 }
 
-/** When the client made its id, in the cluster time that the node told which greeted it: the first 48 bits. */
+/**
+ * The session's creation time, from the first 48 bits of the client ID. The client uses the cluster time that a node
+ * reported when it connected.
+ */
 export function sessionBirthMs(client: ClientId): number {
   return Number.parseInt(client.slice(0, 12), 16);
 }

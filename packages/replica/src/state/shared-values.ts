@@ -20,7 +20,10 @@ export class SharedValues {
     this.#onResized = onResized;
   }
 
-  /** Adds a reference and returns the value's name. Null: the value is small, or a different one has its name, so the caller stores it. */
+  /**
+   * Adds a reference and returns the value's name. Returns null if the value is small or its name collides with a
+   * different value's. The caller then stores it inline.
+   */
   retain(value: Uint8Array | null): string | null {
     if (value === null || value.length < sharedBytesMin) return null;
     const name = `${value.length}-${crc32(value)}`;

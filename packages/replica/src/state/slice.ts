@@ -2,8 +2,9 @@ import { hashText, partitionId, replicaId, type PartitionId, type ReplicaId } fr
 import type { Dot } from '@skerry/crdt';
 
 /**
- * The keys whose hash, modulo `modulus`, is `id`. A region begins with `roots` partitions, each of that modulus. One that splits keeps its
- * number and half of its keys; the other half goes to number `id + modulus`, and both have twice the modulus.
+ * A partition's hash range: the keys whose hash, modulo `modulus`, is `id`. A region starts with `roots` initial
+ * partitions, whose modulus is `roots`. In a split, a partition keeps its ID and half of its keys, and the other half
+ * goes to the new partition `id + modulus`. Both then have twice the modulus.
  *
  * ```
  * 0 mod 1 ─┬─ 0 mod 2 ─┬─ 0 mod 4
@@ -16,11 +17,11 @@ export interface Slice {
   readonly modulus: number;
 }
 
-/** So many partitions come of one at most. */
+/** The most partitions that one initial partition can split into. */
 export const splitFactorMax = 32;
-/** Clients keep so many positions of one root. */
+/** The most log positions that a client keeps per initial partition. */
 const marksMax = 64;
-/** Counts stay below it; the rank of a slice stands above. */
+/** Sequence numbers stay below this, so the higher bits can carry a hash range's rank (see {@link rankOf}). */
 const rankUnit = 2 ** 40;
 const replicaEnd = 2 ** 48;
 
@@ -28,7 +29,7 @@ export function hasKey({ id, modulus }: Slice, key: string): boolean {
   return hashText(key) % modulus === id;
 }
 
-/** The half that stays, and the half that goes. */
+/** The half that keeps the partition's ID, and the half that becomes a new partition. */
 export function halvesOf({ id, modulus }: Slice): readonly [Slice, Slice] {
   return [
     { id, modulus: 2 * modulus },
@@ -46,8 +47,8 @@ export function overlaps(a: Slice, b: Slice): boolean {
 }
 
 /**
- * Names the slice in messages, so that nobody hears what is said of more keys, or of fewer, than he takes the partition to have. That of a
- * partition which never split is its id.
+ * The number that identifies a hash range in messages. It changes with each split, so a node never applies a message
+ * that was meant for a larger or smaller range. For a partition that never split, it equals the ID.
  */
 export function numberOf({ id, modulus }: Slice, roots: number): PartitionId {
   return partitionId(id + modulus - roots);
@@ -60,37 +61,44 @@ export function sliceOf(number: number, roots: number): Slice {
   return { id: partitionId(number - modulus + roots), modulus };
 }
 
-/** The slice that split when the partition `id`, which is no root, came about. */
+/** The hash range whose split created the partition `id`, which must not be an initial partition. */
 export function parentOf(id: number, roots: number): Slice {
   let modulus = roots;
   while (2 * modulus <= id) modulus *= 2;
   return { id: partitionId(id - modulus), modulus };
 }
 
-/** Tells the slices of one root apart: 0 is the root, 1 and 2 are its halves, 3 to 6 its quarters. */
+/**
+ * Numbers the hash ranges within one initial partition: 0 is the full range, 1 and 2 are its halves, and 3 to 6 its
+ * quarters.
+ */
 export function rankOf(slice: Slice, roots: number): number {
   return Math.floor(numberOf(slice, roots) / roots);
 }
 
-/** To how many partitions a region may split. A session names a position in each region's log for each slice that there is or was. */
+/**
+ * The most partitions that a region can split into. A session token needs a position in each region's log for each
+ * current or former hash range.
+ */
 export function partitionCountMax(roots: number, regionCount: number): number {
   let factor = splitFactorMax;
-  // Messages have 16 bits for the number of a slice.
+  // Messages have 16 bits for the number of a hash range.
   while (factor > 1 && ((2 * factor - 1) * regionCount > marksMax || (2 * factor - 1) * roots > 65_535)) factor /= 2;
   return roots * factor;
 }
 
 /**
- * The name under which a node numbers its quorum-less writes in a slice. Each slice begins anew from 1: counters and sets stay small only
- * where no number is missing.
+ * The writer ID for a node's quorum-less writes in the hash range with this rank. Each range restarts the sequence at
+ * 1, because counters and sets stay compact only if the sequence has no gaps.
  */
 export function writerIn(replica: ReplicaId, rank: number): ReplicaId {
   return replicaId((replica + rank * rankUnit) % replicaEnd);
 }
 
 /**
- * Clients know the roots alone, and keep in one place what they saw of all slices of one. So a dot, or a position in a log, is shown with
- * the rank of its slice. Both halves go on with the logs of the whole, under the same names.
+ * Converts dots and log positions to the form that clients see, which includes the hash range's rank. Clients know only
+ * the initial partitions, and track all descendants of one together. Both halves of a split continue the same logs
+ * under the same IDs, so their positions would otherwise be ambiguous.
  */
 export const shown: {
   dot(dot: Dot, rank: number): Dot;
@@ -104,7 +112,7 @@ export const shown: {
   },
 };
 
-/** Inverses of {@link shown}. */
+/** The inverses of {@link shown}, which convert the client's form back. */
 export const meant: {
   rank(mark: { readonly sequence: number }): number;
   slice(mark: { readonly sequence: number }, root: number, roots: number): Slice;
@@ -113,7 +121,7 @@ export const meant: {
 } = {
   rank: ({ sequence }: { readonly sequence: number }): number =>
     Math.min(Math.floor(sequence / rankUnit), 2 * splitFactorMax - 2),
-  /** `root`: of which it was shown. */
+  /** `root` is the initial partition under which the client saw the dot or position. */
   slice(mark: { readonly sequence: number }, root: number, roots: number): Slice {
     return sliceOf(meant.rank(mark) * roots + root, roots);
   },
@@ -130,7 +138,7 @@ export const meant: {
   },
 };
 
-/** How far a log was applied. */
+/** The last applied entry of a region log. */
 export interface Position {
   readonly origin: ReplicaId;
   readonly sequence: number;

@@ -26,12 +26,14 @@ import { Values } from './values/values.ts';
 import { isForOthers, wantedBy } from './wanted.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
 
-/** What applying one log entry came to. */
+/** The result of applying one log entry. */
 export interface AppliedBatch extends Readonly<Outcome> {
   readonly index: number;
   readonly changes: readonly AppliedChange[];
   readonly conflicts: readonly ConflictCount[];
-  /** Operations of other regions whose stamps lie further in the future than clocks may differ. */
+  /**
+   * The number of operations from other regions whose timestamps are further in the future than the allowed clock skew.
+   */
   readonly stampsAhead: number;
 }
 
@@ -43,8 +45,8 @@ export interface StateOptions {
 }
 
 /**
- * The replicated state of one partition: a deterministic function of the log. All replicas that applied up to the same
- * index hold the same records, except for when they write them.
+ * The replicated state of one partition, which is a deterministic function of the Raft log. All replicas that have
+ * applied the same index have the same records, although they write them to disk at different times.
  */
 export class StateMachine implements Machine {
   readonly partition: PartitionId;
@@ -63,7 +65,7 @@ export class StateMachine implements Machine {
   readonly recordings: Set<Recording> = new Set();
   readonly store: StagedStore;
   readonly owns: (key: string) => boolean;
-  /** Of the log entry at hand. */
+  /** The outcome of the log entry that is being applied. */
   outcome: Outcome = noOutcome();
   #headerDirty = false;
 
@@ -74,7 +76,7 @@ export class StateMachine implements Machine {
     this.keys = stateKeys(partition, generation);
     const record = store.get(this.keys.header);
     const stored = record === undefined ? null : decodeHeader(record);
-    // A node that waited to join, in vain, may have written that it has nothing, and be told to begin a region now.
+    // A node that never managed to join may have stored an empty state, and may now be started to bootstrap a region.
     const isNew = stored === null || stored.applied < initial.applied;
     this.header = isNew ? emptyHeader(initial.config, initial.applied, initial.term) : stored;
     this.#headerDirty = isNew;
@@ -93,7 +95,7 @@ export class StateMachine implements Machine {
     this.spanning = new Spanning(this.keys, store);
   }
 
-  /** Nothing has to be said to other partitions. */
+  /** True if no cross-partition transaction, local or from another region, is in progress in this partition. */
   get isSettled(): boolean {
     return this.spanning.isSettled && this.regions.arrivals.isEmpty;
   }
@@ -107,7 +109,7 @@ export class StateMachine implements Machine {
     return this.values.read(key);
   }
 
-  /** The stored records of the keys from `from` to below `to`, which are names in storage. */
+  /** The stored key records in `range`, whose bounds are storage keys. */
   keyRecords(range: StorageRange): Iterable<StorageRecord> {
     return this.header.split.modulus === 0 ? this.store.scan(range) : this.#ownRecords(range);
   }
@@ -117,7 +119,7 @@ export class StateMachine implements Machine {
     return this.values.records.deleted.scan(range, (part) => this.keyRecords(part));
   }
 
-  /** Those that a split took away are deleted little by little. */
+  /** Skips the keys that a split has moved away, because they are deleted only gradually. */
   *#ownRecords({ limit = Number.POSITIVE_INFINITY, ...range }: StorageRange): Iterable<StorageRecord> {
     let left = limit;
     for (const record of left > 0 ? this.store.scan(range) : []) {
@@ -127,13 +129,13 @@ export class StateMachine implements Machine {
     }
   }
 
-  /** An entry without commands (no-op, configuration) also moves the applied index. */
+  /** Advances the applied index past an entry without commands: a no-op or a configuration change. */
   skip(index: number, term: number, config: ConfigState | null): void {
     this.#advance(index, term);
     if (config !== null) this.header.config = config;
   }
 
-  /** `entry`: the data of the log entry that `batch` was decoded from, if there is one. */
+  /** Applies one log entry. `entry` is the data that `batch` was decoded from, if available. */
   apply(index: number, term: number, batch: Batch, entry: Uint8Array | null = null): AppliedBatch {
     this.#advance(index, term);
     this.header.clusterMs = Math.max(this.header.clusterMs, batch.clusterMs);
@@ -161,7 +163,10 @@ export class StateMachine implements Machine {
     return { index, ...this.outcome, changes, conflicts, stampsAhead };
   }
 
-  /** Writes what is kept decoded into the deferred writes; call before they enter a batch. */
+  /**
+   * Stages the state that is cached in decoded form as deferred writes. Call it before those writes are put into a
+   * storage batch.
+   */
   save(): void {
     this.sessions.save();
     this.receipts.save();
@@ -171,13 +176,13 @@ export class StateMachine implements Machine {
     this.#headerDirty = false;
   }
 
-  /** The state came by snapshot: there is no feed before it. */
+  /** Starts the change feed after the applied index. Call it after installing a snapshot, which has no earlier feed. */
   startFeed(): void {
     this.header.feedFirst = this.header.applied + 1;
     this.#headerDirty = true;
   }
 
-  /** Forgets the feed up to and including `index`: watch cursors before it start over. */
+  /** Deletes the change feed up to and including `index`. Watches with an earlier cursor must start over. */
   trimFeed(index: number): void {
     if (index < this.header.feedFirst) return;
     for (const { key } of this.store.scan({
@@ -201,7 +206,10 @@ export class StateMachine implements Machine {
     this.#headerDirty = true;
   }
 
-  /** True if its keys are held by a transaction, or others wait for them already: it is carried out after those. */
+  /**
+   * Queues the command and returns true if a transaction has locked its keys, or if earlier commands are already
+   * waiting for them.
+   */
   #waits(command: Command, { replica }: Batch): boolean {
     const wanted = wantedBy(this, command);
     if (wanted === null || !this.spanning.keepsOut(wanted.touch)) return false;
@@ -225,7 +233,7 @@ export class StateMachine implements Machine {
     else this.#answer(command as AnsweredCommand, type);
   }
 
-  /** A command with (client, sequence): takes effect unless it did before, was fenced, or comes too late. */
+  /** Runs a client's write, unless it has already been applied, was fenced, or is too old. */
   #answer(command: AnsweredCommand, type: WriteType<AnsweredCommand>): void {
     const { id } = command;
     const { results } = this.outcome;
@@ -243,7 +251,7 @@ export class StateMachine implements Machine {
       results.push({ id, result: { kind: 'error', code: 'SEQUENCE_ANSWERED' } });
       return;
     }
-    // What took effect now would be gone when the state is replaced; so it never does.
+    // A re-seeding replaces the state and would lose this write, so report it as not applied.
     const result = this.header.reseeding === null ? withSubject(this.#resultOnce(command, type), command) : notApplied;
     this.sessions.finish(id.client, session, { sequence: id.sequence, result });
     results.push({ id, result });
@@ -256,7 +264,7 @@ export class StateMachine implements Machine {
       : this.idempotency.once(idempotency, type.answer.bind(type, this, command));
   }
 
-  /** What a write came to that is done; null: its client has had the answer. */
+  /** The result of a completed write; null if the client has acknowledged it and it was dropped. */
   resultOf(session: Session, id: WriteName): CommandResult | null {
     const owed = session.results.get(id.sequence);
     if (owed !== undefined || !session.promoted.has(id.sequence)) return owed ?? null;
@@ -264,7 +272,10 @@ export class StateMachine implements Machine {
     return first === null ? null : { kind: 'promoted', stamp: first.receipt.stamp, dot: first.dot };
   }
 
-  /** The session, made when it is new; null if it may be one that was forgotten. */
+  /**
+   * Finds or creates the client's session. Returns null if it is unknown and older than `horizonMs`, because it may
+   * have expired.
+   */
   sessionOf(id: CommandId, horizonMs: number): Session | null {
     const { clusterMs } = this.header;
     let session = this.sessions.find(id.client);
@@ -284,14 +295,14 @@ export class StateMachine implements Machine {
     return session;
   }
 
-  /** Cluster time of the oldest record in the ledger; infinite when it is empty. */
+  /** The cluster time of the oldest record in the conflict ledger; infinity if the ledger is empty. */
   oldestConflictMs(): number {
     const { first, next } = this.header.conflicts;
     const record = first === next ? undefined : this.store.get(this.keys.conflict(first));
     return record === undefined ? Number.POSITIVE_INFINITY : decodeConflict(record).clusterMs;
   }
 
-  /** Records of the ledger with lower numbers than `number`, the newest first. */
+  /** The conflict ledger's records with numbers below `number`, newest first. */
   *conflictsBelow(
     number: number,
   ): Generator<{ readonly number: number; readonly record: Uint8Array }, void, undefined> {

@@ -2,25 +2,32 @@ import type { ByteReader, ByteWriter } from '@skerry/base';
 import { compareDots, decodeDot, dotFromText, dotToText, encodeDot, type Dot } from '../../dot.ts';
 import { readUnsigned, writeUnsigned } from '../../wide-integers.ts';
 
-/** Rights handed over, all in all, by {@link dotToText} of the other account's name. */
+/** The cumulative amount transferred, keyed by the other account's `name` (see {@link dotToText}). */
 type Transfers = ReadonlyMap<string, bigint>;
 
 /**
- * What one region may take of a bounded counter without asking. The region's log alone writes it, whole each time. So it never
- * depends on another account what is in this one, and if one of them is deleted or lost, rights are gone, but none are there twice.
+ * One region's share of a bounded counter, from which it can take without coordination. Only the region's own log
+ * writes the account, and each write replaces it entirely. Its contents therefore never depend on another account:
+ * deleting or losing an account can lose part of the total, but never duplicates any.
  */
 export interface Account {
-  /** The write that opened it: an account that is opened again is another one, and gets nothing of what the first was given. */
+  /**
+   * The dot of the write that opened the account. A reopened account has a new dot, and receives no transfers meant for
+   * the old one.
+   */
   readonly name: Dot;
   readonly region: string;
+  /** The balance that the region can still take. */
   readonly left: bigint;
-  /** To other accounts, be it that they have it or that it is on its way. */
+  /** The transfers to other accounts, whether received or still in transit. */
   readonly given: Transfers;
-  /** From other accounts: as much of what they gave as is in `left`, or was. */
+  /** The transfers from other accounts that have been credited to `left`. */
   readonly received: Transfers;
-  /** So much was asked for here, was not there, and has not been taken since. */
+  /**
+   * The unmet demand: an amount that a user requested, that exceeded the balance, and that has not been taken since.
+   */
   readonly wants: bigint;
-  /** How often that was asked for. */
+  /** How often that amount has been requested. */
   readonly asked: number;
 }
 
@@ -28,7 +35,7 @@ export function open(name: Dot, region: string): Account {
   return { name, region, left: 0n, given: new Map(), received: new Map(), wants: 0n, asked: 0 };
 }
 
-/** What others have given to the account, and it does not have yet. */
+/** The amount that other accounts have transferred to this account, and that it has not credited yet. */
 export function onItsWay({ name, received }: Account, others: readonly Account[]): bigint {
   const own = dotToText(name);
   let sum = 0n;
@@ -36,16 +43,16 @@ export function onItsWay({ name, received }: Account, others: readonly Account[]
   return sum;
 }
 
-/** What can be taken of all accounts together, in the end. */
+/** The total of all balances and all transfers in transit. */
 export function totalOf(accounts: readonly Account[]): bigint {
   return accounts.reduce((sum, account) => sum + account.left + onItsWay(account, accounts), 0n);
 }
 
 /**
- * The account with all transfers to it. `added` is the amount that the same write adds afterwards.
- *
- * A sole survivor may have shown a transfer that was never committed, so a transfer can shrink. If the share cannot repay it, the
- * repayment waits. Release 0.3 cannot store that negative share, and computes the same result in every other case.
+ * Credits all incoming transfers to the account. `added` is the amount that the same write adds afterwards.
+ * A sole survivor may have exposed a transfer that was never committed, so a transfer can shrink. If the balance cannot
+ * repay the difference, the repayment is deferred. Version 0.3 cannot store the negative balance, and computes the same
+ * result in every other case.
  */
 export function collect(account: Account, others: readonly Account[], added = 0n): Account {
   const collected = withTransfers(account, others);
@@ -68,29 +75,32 @@ function withTransfers(account: Account, others: readonly Account[]): Account {
   return left === account.left ? account : { ...account, left, received };
 }
 
-/** Somebody wants `amount` here, and it is not there. More is wanted only where it exists. */
+/** Records a demand for `amount`, which exceeds the balance, unless it also exceeds the total of all accounts. */
 export function ask(account: Account, others: readonly Account[], amount: bigint): Account {
   if (totalOf([account, ...others]) < amount) return account;
   const wants = amount > account.wants ? amount : account.wants;
-  // All have been asked by then, however many of them are out of reach.
+  // At this count every other region has had its chance to give, however many are unreachable.
   const asked = Math.min(account.asked + 1, others.length + 1);
   return wants === account.wants && asked === account.asked ? account : { ...account, wants, asked };
 }
 
-/** With `amount` less. What was wanted is kept here until it is taken. */
+/** Subtracts `amount` from the balance and from the demand. The remaining demand stays reserved until it is taken. */
 export function take(account: Account, amount: bigint): Account {
   const wants = account.wants > amount ? account.wants - amount : 0n;
   return { ...account, left: account.left - amount, wants, asked: 0 };
 }
 
-/** Wants nothing more that is nowhere. */
+/** Clears a demand that even the total of all accounts cannot meet. */
 export function content(account: Account, others: readonly Account[]): Account {
   const { wants, left } = account;
   if (wants <= left || wants <= totalOf([account, ...others])) return account;
   return { ...account, wants: 0n, asked: 0 };
 }
 
-/** Gives what others ask for, and half of the difference to those that have next to nothing. */
+/**
+ * Transfers part of the balance to accounts with unmet demand, and half of the difference to accounts that are nearly
+ * empty.
+ */
 export function handOver(account: Account, others: readonly Account[]): Account {
   let { left } = account;
   const given = new Map(account.given);
@@ -102,21 +112,23 @@ export function handOver(account: Account, others: readonly Account[]): Account 
     given.set(name, (given.get(name) ?? 0n) + amount);
   }
   if (left === account.left) return account;
-  // What was kept for a wish is given away: who still has that wish asks again.
+  // The amount reserved for this region's demand was transferred, so clear the demand. A user that still needs it
+  // retries.
   const kept = left < account.wants ? { wants: 0n, asked: 0 } : {};
   return { ...account, left, given, ...kept };
 }
 
-/** Below a quarter of what the richest has, a region runs short. */
+/** A region is nearly empty if its balance is below a quarter of the largest balance. */
 const shortBelow = 4n;
 
+/** The amount that `mine` should transfer to `other`. */
 function amountFor(other: Account, mine: Account, others: readonly Account[]): bigint {
   const { left } = mine;
   const has = other.left + onItsWay(other, [mine, ...others]);
   const richer = others.filter((one) => one !== other && isRicher(one, mine)).sort((a, b) => (isRicher(a, b) ? -1 : 1));
   let amount = 0n;
   if (other.wants > has) {
-    // The richest give first. Those that were asked in vain may be out of reach.
+    // The largest balances give first. Each repeated request skips one more of them, because it may be unreachable.
     const theirs = richer.slice(Math.max(0, other.asked - 1)).reduce((sum, one) => sum + one.left, 0n);
     amount = least(other.wants - has - theirs, freeFor(other, mine, others));
   }
@@ -132,8 +144,9 @@ function least(a: bigint, b: bigint): bigint {
 }
 
 /**
- * What is kept here for a wish of this region is for smaller wishes only, as the larger one may be that of a user who has long given
- * up; and for those who have asked everybody in vain.
+ * The part of the balance of `mine` that `other` may receive. The amount reserved for this region's own demand goes
+ * only to a smaller demand, because a larger one may come from a user that gave up long ago, or to an account that has
+ * already tried all others.
  */
 function freeFor(other: Account, mine: Account, others: readonly Account[]): bigint {
   const isSmaller = other.wants === mine.wants ? compareDots(other.name, mine.name) < 0 : other.wants < mine.wants;
@@ -151,7 +164,7 @@ export function encodeAccount(w: ByteWriter, { name, region, left, given, receiv
   writeUnsigned(w, left);
   for (const transfers of [given, received]) {
     w.varint(transfers.size);
-    // One encoding for equal accounts.
+    // Sort the keys, so that equal accounts have equal bytes.
     for (const text of [...transfers.keys()].sort()) {
       encodeDot(w, dotFromText(text) as Dot);
       writeUnsigned(w, transfers.get(text) as bigint);

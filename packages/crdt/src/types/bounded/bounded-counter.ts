@@ -22,38 +22,43 @@ import {
 /** An account as its region last wrote it. */
 interface Written {
   readonly account: Account;
-  /** When a user last added or took. Rights that move by themselves do not keep a counter that was deleted. */
+  /** When a user last added or took. Automatic transfers do not update it, so they cannot revive a deleted counter. */
   readonly usedAt: Stamp;
 }
 
 /**
- * Counts what may be taken, and never gives more than was added (Balegas et al. 2015, "Extending eventually consistent cloud
- * databases for enforcing numeric invariants"). Every region has an account, of which it takes without asking anybody. Rights go
- * from one account to the other: the giver writes down what it gave, and the receiver that it has it. What is on its way can be
- * taken by nobody, and arrives once.
+ * A counter from which no more can be taken than was added (Balegas et al. 2015, "Extending eventually consistent cloud
+ * databases for enforcing numeric invariants"). Each region has an account with its share, from which it takes without
+ * coordination. To transfer an amount, the sender records the total that it has given, and the receiver records the
+ * total that it has received. No region can take an amount in transit, and each transfer is credited once.
  */
 export type BoundedCounterState = StoreState<'boundedCounter', Written>;
 
 export interface BoundedCounterOperation {
   readonly type: 'boundedCounter';
   readonly account: Account;
-  /** null: now. */
+  /** Null means the operation's own timestamp. */
   readonly usedAt: Stamp | null;
-  /** The account as it was before, and those of regions that are gone for good. */
+  /**
+   * The writes that this one replaces: the account's previous version, and the accounts of permanently lost regions.
+   */
   readonly observed: readonly Dot[];
 }
 
 export type BoundedCounterRequest =
-  /** `gather`: so much is to be here, from wherever there is some. */
+  /** `gather` requests transfers from other regions, so that this region has `amount`. */
   | { readonly type: 'boundedCounter'; readonly action: 'add' | 'take' | 'gather'; readonly amount: number }
-  /** Of the region itself, when another one has written: it accepts what came, and gives what is asked for. */
+  /**
+   * A region runs `settle` automatically after another region's write, to credit incoming transfers and meet others'
+   * demands.
+   */
   | { readonly type: 'boundedCounter'; readonly action: 'settle' };
 
 export interface BoundedCounterView {
   readonly type: 'boundedCounter';
-  /** What may still be taken in all regions together, decimal. */
+  /** The amount that all regions together can still take, as a decimal string. */
   readonly total: string;
-  /** What each of them may take without asking. */
+  /** The amount that each region can take without coordination. */
   readonly regions: readonly { readonly region: string; readonly left: string }[];
 }
 
@@ -82,7 +87,7 @@ export const boundedCounter: TypeDescription<
   reaction: { type: 'boundedCounter', action: 'settle' },
 
   prepare,
-  /** Of `take`: whether there is too little here. */
+  /** Refuses a `take` that exceeds this region's share. */
   refuses(state, request, writer) {
     if (request.action !== 'take') return false;
     const { mine, others, gone } = sides(state, writer);
@@ -128,22 +133,23 @@ export const boundedCounter: TypeDescription<
   },
 };
 
-/** Of a counter that was deleted: where somebody has added or taken since. */
+/** The live accounts. After a delete, these are only the accounts whose `usedAt` is later than the delete. */
 function entriesOf({ writes, deletedAt }: BoundedCounterState): readonly DotEntry<Written>[] {
   const entries = sortedEntries(writes);
   return deletedAt === null ? entries : entries.filter(({ payload }) => compareStamps(payload.usedAt, deletedAt) > 0);
 }
 
+/** The accounts of a counter, from the point of view of the writing region. */
 interface Sides {
   readonly mine: Account;
   readonly isNew: boolean;
-  /** Of regions that are there. */
+  /** The accounts of the other active regions. */
   readonly others: readonly Account[];
-  /** What they gave before they went is still on its way. */
+  /** The accounts of ended logs and evicted regions. Their earlier transfers can still be credited. */
   readonly gone: readonly Account[];
-  /** When somebody last used the counter. */
+  /** When a user last added or took. */
   readonly usedAt: Stamp;
-  /** Writes that the next one takes the place of. */
+  /** The writes that the next write replaces. */
   readonly observed: readonly Dot[];
 }
 
@@ -167,7 +173,7 @@ function sides(state: BoundedCounterState | null, { dot, home }: Writer): Sides 
   };
 }
 
-/** null: the account stays as it is. A region that is gone for good takes its rights with it. */
+/** Returns null if the account does not change. The share of a permanently lost region is dropped. */
 function prepare(
   state: BoundedCounterState | null,
   request: BoundedCounterRequest,

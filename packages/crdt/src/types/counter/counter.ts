@@ -46,22 +46,23 @@ import { readSigned, writeSigned } from '../../wide-integers.ts';
 import { withoutForgottenOf } from './forgotten.ts';
 
 /**
- * One replica's increments, by generation. A generation is named after the sequence of the increment that begins it, and its
- * writer begins a new one where all that it has seen of the last one is reset, or its beginning is not there. So what a delete
- * takes away, and whoever has collected the tombstone has forgotten, is of other generations than what is counted afterwards
- * (as in Baquero, Almeida and Lerche 2016, "The problem with embedded CRDT counters and a solution").
+ * One replica's increments, grouped into generations. A generation is identified (`name` in the code) by the sequence
+ * of its first increment. A writer starts a new generation if the previous one is fully reset, or if it lacks that
+ * generation's first increment. Increments after a delete therefore never share a generation with the deleted ones,
+ * whose tombstone a replica may have collected (as in Baquero, Almeida and Lerche 2016, "The problem with embedded CRDT
+ * counters and a solution").
  */
 export interface CounterEntry {
-  /** Generations below this one are over: all of their increments are reset, and they are not kept. */
+  /** Generations below this one have ended: all of their increments are reset, and they are no longer stored. */
   readonly endedBelow: number;
-  /** Not empty; by name. */
+  /** The generations by their first sequence. Never empty. */
   readonly generations: ReadonlyMap<number, Generation>;
 }
 
 /**
- * PN-counter (Shapiro et al. 2011) with per-replica totals and an observed reset: reset and delete take away exactly
- * the increments that their writer saw, so an increment that races with them survives, whole and once. Increments
- * below a reset are never revived, since what was reset is itself a growing set.
+ * A PN-counter (Shapiro et al. 2011) with per-replica totals and an observed reset. A reset or delete removes exactly
+ * the increments that its writer saw, so a concurrent increment survives and counts once. Removed increments never come
+ * back, because the set of reset increments only grows.
  */
 export interface CounterState extends Lifetime {
   readonly type: 'counter';
@@ -72,7 +73,7 @@ export interface CounterIncrement {
   readonly type: 'counter';
   readonly action: 'add';
   readonly amount: bigint;
-  /** Its own sequence, if it begins one. */
+  /** The increment's generation, which is its own sequence if it starts a new one. */
   readonly generation: number;
   /** See {@link CounterEntry}; no higher than `generation`. */
   readonly endedBelow: number;
@@ -93,7 +94,7 @@ export interface DeletedCounter {
 
 export interface CounterView {
   readonly type: 'counter';
-  /** Decimal, of any size. */
+  /** A decimal integer of any size. */
   readonly total: string;
 }
 
@@ -124,8 +125,8 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
   takes: (write) => (write.action === 'add' ? { dots: [] } : takenIn(write.observed)),
   left(write, dot) {
     if (write.action !== 'add') return 'all';
-    // It may be summed up by whoever took it away, so it is counted and taken away here as well. By itself: others of its
-    // generation may have come, and be forgotten.
+    // The remover may have folded this increment into a prefix, so record it here as both seen and reset. Record it
+    // individually, because other increments of its generation may have been applied and collected.
     const increment = loneIncrement(dot.sequence, write.amount);
     return { type: 'counter', observed: new Map([[dot.replica, new Map([[write.generation, increment]])]]) };
   },
@@ -149,7 +150,7 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
     return { type: 'counter', action: 'add', amount, generation, endedBelow };
   },
 
-  // One too that seems dead: increments that cancel out may have survived the delete before.
+  // Includes a counter that looks deleted, because increments that add up to 0 may have survived the previous delete.
   observe: (state) => ({ type: 'counter', observed: observedIncrements(state) }),
   deletion: ({ observed }, _, stamp) => ({ type: 'counter', ...deleted(stamp), entries: resetEntries(observed) }),
   takenBy: ({ observed }) => takenIn(observed),
@@ -173,8 +174,8 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
 };
 
 /**
- * The operation for `request` under `dot`, by a writer whose `state` holds all that it has counted itself; null to reset what is
- * not there.
+ * Turns `request` into an operation. `state` must include all of the writer's own increments. Returns null for a reset
+ * of a counter that does not exist.
  * @throws RangeError if the amount is not a safe integer; LimitError if too many increments are unfolded.
  */
 function prepare(
@@ -207,7 +208,7 @@ function generationFor(entry: CounterEntry | undefined, sequence: number): numbe
   return goesOn ? last : sequence;
 }
 
-/** Below which generation all of the replica's increments are reset, as far as they are known; no higher than `generation`. */
+/** The generation below which all known increments of the replica are reset; at most `generation`. */
 function endedIn(entry: CounterEntry | undefined, generation: number): number {
   if (entry === undefined) return 0;
   let lowest = generation;
@@ -216,15 +217,15 @@ function endedIn(entry: CounterEntry | undefined, generation: number): number {
 }
 
 /**
- * The increment, as it takes effect on `state`: generations are over only where that shows them reset, too. Its writer may have
- * gone by a reset that is rejected.
+ * Lowers the increment's `endedBelow` to what the committed `state` confirms. Its writer may have relied on a pending
+ * reset that was then rejected.
  */
 function confirmEnded(op: CounterIncrement, state: CounterState | null, replica: ReplicaId): CounterIncrement {
   const confirmed = Math.min(op.endedBelow, endedIn(state?.entries.get(replica), op.generation));
   return confirmed === op.endedBelow ? op : { ...op, endedBelow: confirmed };
 }
 
-/** The generation that an increment in `state` belongs to; null: it is not known any more. */
+/** The generation of an increment in `state`; null if `state` no longer has the increment. */
 export function generationHolding(state: CounterState | null, { replica, sequence }: Dot): number | null {
   let found: number | null = null;
   for (const [name, { seen }] of state?.entries.get(replica)?.generations ?? [])
@@ -232,7 +233,7 @@ export function generationHolding(state: CounterState | null, { replica, sequenc
   return found;
 }
 
-/** Every increment in `state`: what a reset or a delete of it takes away. */
+/** All increments in `state`, which a reset or delete removes. */
 function observedIncrements(state: CounterState): ObservedIncrements {
   return new Map(
     Array.from(state.entries, ([replica, { generations }]) => [
@@ -250,7 +251,10 @@ function delta(op: CounterOperation, dot: Dot, stamp: Stamp): CounterState {
   return { type: 'counter', ...written(stamp), entries: new Map([[dot.replica, { endedBelow, generations }]]) };
 }
 
-/** A reset of `observed`: seen and reset at once, so that it may even arrive before the increments it took away. */
+/**
+ * The entries of a reset. They mark `observed` as both seen and reset, so the reset can arrive before the increments
+ * that it removes.
+ */
 function resetEntries(observed: ObservedIncrements): ReadonlyMap<ReplicaId, CounterEntry> {
   return new Map(
     Array.from(observed, ([replica, sets]) => [
@@ -261,8 +265,8 @@ function resetEntries(observed: ObservedIncrements): ReadonlyMap<ReplicaId, Coun
 }
 
 /**
- * The delta of one write, as it takes effect on `state` where the dots in `applied` have been: what is not there of those was
- * reset and is forgotten. A sum that comes late must not begin a prefix that would claim to hold what is forgotten.
+ * Adapts an incoming delta to the receiver. Increments that the receiver has applied but no longer has were reset and
+ * collected. A late delta must not start a prefix that claims to contain them.
  */
 function arriving(part: CounterState, { state, applied }: Receiver<CounterState>): CounterState {
   const entries = new Map<ReplicaId, CounterEntry>();
@@ -279,7 +283,10 @@ function arriving(part: CounterState, { state, applied }: Receiver<CounterState>
   return { ...part, entries };
 }
 
-/** The first one of a generation comes after a later one, which may have been reset and forgotten. */
+/**
+ * If a generation's first increment arrives after a later dot, store it individually and not as a prefix. The later
+ * increment may have been reset and collected.
+ */
 function arrivingIncrement(
   generation: Generation,
   { replica, applied }: { replica: ReplicaId; applied: CausalContext },
@@ -290,6 +297,7 @@ function arrivingIncrement(
   return { seen: loneIncrement(upTo, total(generation.seen)), reset: noIncrements };
 }
 
+/** True if the receiver has applied all of these increments. */
 function wasHere(
   name: number,
   { prefix, beyond }: IncrementSet,
@@ -328,8 +336,9 @@ export function counterSum(state: CounterState): bigint {
 }
 
 /**
- * Folds increments into prefixes. `seen` holds only dots whose effect, if it concerns this key, is already in the
- * state. Dots count all writes of a replica, so without this the increments of one key among many never form a prefix.
+ * Folds increments into prefixes. `seen` must contain only dots that are already applied to the state or that belong to
+ * other keys. A replica numbers its writes across all keys, so without this, one key's increments would rarely form a
+ * prefix.
  */
 function compact(state: CounterState, seen: CausalContext): CounterState {
   const entries = new Map<ReplicaId, CounterEntry>();
@@ -341,7 +350,7 @@ function compact(state: CounterState, seen: CausalContext): CounterState {
   return { ...state, entries };
 }
 
-/** Which ones a prefix sums up is not known any more: the last one it may hold stands for them. */
+/** The individual dots of a prefix are unknown, so its upper bound represents them. */
 function dots({ entries }: CounterState): readonly Dot[] {
   const found: Dot[] = [];
   for (const [replica, { generations }] of entries) {
@@ -378,8 +387,9 @@ function withoutSeen(state: CounterState, own: CounterState | null, seen: Causal
 }
 
 /**
- * Of a sum that is deleted in part, and nobody knows in which, the replica that takes it decides: all of it is reset, and the counter as it
- * came is a loss. The replica that has it waits for that word.
+ * Resets the increments that the other side of a join has deleted and collected. If it deleted an unknown part of a
+ * prefix, the receiving side decides: it resets the entire prefix and reports the incoming counter as a loss. The side
+ * that has the prefix leaves it unchanged until it receives that reset.
  */
 function withoutForgotten(
   state: CounterState,
@@ -402,7 +412,7 @@ function withoutForgotten(
   return left;
 }
 
-/** The same state where no generation changes. */
+/** Applies `change` to each generation. Returns `state` itself if none changes. */
 function withGenerations(
   state: CounterState,
   change: (generation: Generation, replica: ReplicaId, name: number) => Generation,
@@ -421,7 +431,7 @@ function withGenerations(
   return isSame ? state : { ...state, entries };
 }
 
-/** Of a sum nobody knows the parts, so one of which only a part was here stays. */
+/** Resets the increments in `seen`. A prefix cannot be split, so it stays unless `seen` covers all of it. */
 function resetSeen(
   generation: Generation,
   { replica, name, seen }: { readonly replica: ReplicaId; readonly name: number; readonly seen: CausalContext },

@@ -2,7 +2,10 @@ import type { ReplicaId } from '@skerry/base';
 import type { CausalContext } from '../../context.ts';
 import { holds, noIncrements, sums, union, type CounterPrefix, type Generation } from './increments.ts';
 
-/** What another replica has of the generation `name` of `replica`, and the dots that it has applied. */
+/**
+ * The other side of a join: its state (`known`) of the generation `name` of `replica`, and the dots that it has applied
+ * (`seen`).
+ */
 export interface OtherGeneration {
   readonly replica: ReplicaId;
   readonly name: number;
@@ -11,9 +14,9 @@ export interface OtherGeneration {
 }
 
 /**
- * The generation, with all reset that the other replica has applied and holds no more. r1 deleted a sum of 5 and forgot that; r3 counted on
- * to 7. Where r1 has the two later increments by themselves, the 5 are known. null: r1 has not, and nobody knows which part of the sum
- * is deleted.
+ * Resets the increments that the other replica has applied and no longer has. For example, r1 deleted a prefix worth 5
+ * and collected the tombstone, while r3 extended the prefix to 7. If r1 stores the two later increments individually,
+ * subtracting them gives the 5 that were deleted. Otherwise the deleted part is unknown, and the function returns null.
  */
 export function withoutForgottenOf(generation: Generation, other: OtherGeneration): Generation | null {
   const { replica, known, seen } = other;
@@ -35,13 +38,13 @@ function forgottenPrefix(
   const hasBeginning = known !== undefined && holds(known.seen, name);
   if (prefix.upTo <= reset.prefix.upTo || hasBeginning || !seen.has({ replica, sequence: name }))
     return noIncrements.prefix;
-  // All that the other replica can have deleted is reset here.
+  // Everything that the other replica could have deleted is already reset here.
   if (!seen.hasRange(replica, name, Math.max(name, reset.prefix.upTo + 1))) return noIncrements.prefix;
   if (!seen.hasRange(replica, name, prefix.upTo)) return null;
   const later = new Map([...(known?.seen.beyond ?? [])].filter(([sequence]) => sequence <= prefix.upTo));
   const left = sums({ prefix: noIncrements.prefix, beyond: later });
   const [plus, minus] = [prefix.plus - left.plus, prefix.minus - left.minus];
-  // A dot was used twice.
+  // A negative result means that a dot was reused.
   if (plus < 0n || minus < 0n) return null;
   let { upTo } = prefix;
   for (const sequence of later.keys()) upTo = Math.min(upTo, sequence - 1);

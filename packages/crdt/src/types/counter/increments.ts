@@ -1,23 +1,26 @@
 import { DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 import { readSigned, readUnsigned, writeSigned, writeUnsigned } from '../../wide-integers.ts';
 
-/** Sums over all increments of one generation (see `counter.ts`) with a sequence up to `upTo`. Both sums only grow. */
+/**
+ * The totals of the positive and the negative increments of one generation (see `counter.ts`), up to the sequence
+ * `upTo`. Both totals only grow.
+ */
 export interface CounterPrefix {
-  /** 0: there is no prefix. */
+  /** 0 if there is no prefix. */
   readonly upTo: number;
   readonly plus: bigint;
   readonly minus: bigint;
 }
 
 /**
- * Increments of one generation: those of a prefix as sums, those above it one by one. A prefix means *every* increment of that
- * generation up to there, so of two prefixes the longer contains the shorter and needs no comparison of sums; an increment that
- * arrives late, above or below others, is still counted exactly once. So a prefix begins with the first increment and with no
- * other: where that is missing, it was here and is forgotten, perhaps, and others with it.
+ * Increments of one generation: a prefix stored as totals, and later increments stored individually. A prefix contains
+ * *every* increment of the generation up to its end. The longer of two prefixes therefore contains the shorter, and an
+ * increment that arrives out of order still counts exactly once. For the same reason, a prefix can start only at the
+ * generation's first increment. If that one is missing, it may have been deleted and collected, along with others.
  */
 export interface IncrementSet {
   readonly prefix: CounterPrefix;
-  /** Sequence (above the prefix) to amount. */
+  /** The amounts of the increments above the prefix, by sequence. */
   readonly beyond: ReadonlyMap<number, bigint>;
 }
 
@@ -30,6 +33,7 @@ export interface Generation {
 const noPrefix: CounterPrefix = { upTo: 0, plus: 0n, minus: 0n };
 export const noIncrements: IncrementSet = { prefix: noPrefix, beyond: new Map() };
 
+/** A set with only the first increment of a generation, as a prefix. */
 export function beginning(sequence: number, amount: bigint): IncrementSet {
   return { prefix: extended(noPrefix, sequence, amount), beyond: new Map() };
 }
@@ -42,7 +46,9 @@ export function holds({ prefix, beyond }: IncrementSet, sequence: number): boole
   return sequence <= prefix.upTo || beyond.has(sequence);
 }
 
-/** The dot stays known, and counts nothing. */
+/**
+ * Removes one increment. If it is inside the prefix, the prefix still covers its dot but no longer includes its amount.
+ */
 export function without({ prefix, beyond }: IncrementSet, sequence: number, amount: bigint): IncrementSet {
   if (sequence <= prefix.upTo) {
     const counted =
@@ -66,7 +72,10 @@ export function sums({ prefix, beyond }: IncrementSet): { plus: bigint; minus: b
   return { plus, minus };
 }
 
-/** Nothing of it counts. What was reset is a subset, and increments of one sign only add up. */
+/**
+ * True if all increments of the generation are reset. Comparing totals suffices, because `reset` is a subset of `seen`
+ * and each total has increments of one sign.
+ */
 export function isReset({ seen, reset }: Generation): boolean {
   const [all, gone] = [sums(seen), sums(reset)];
   return all.plus === gone.plus && all.minus === gone.minus;
@@ -82,13 +91,16 @@ export function union(a: IncrementSet, b: IncrementSet): IncrementSet {
   for (const [sequence, amount] of [...a.beyond, ...b.beyond]) {
     if (sequence <= prefix.upTo) continue;
     const known = beyond.get(sequence);
-    // Two amounts under one dot: a replica id was used twice. The larger is taken everywhere, as in DotStore.
+    // Two amounts under one dot mean that a replica ID was reused. The larger wins on every replica, as in `DotStore`.
     beyond.set(sequence, known === undefined || amount > known ? amount : known);
   }
   return foldContiguous({ prefix, beyond });
 }
 
-/** Equal lengths mean equal sums, unless a replica id was used twice; the larger sums are taken everywhere then. */
+/**
+ * Prefixes of equal length have equal totals unless a replica ID was reused. The larger totals then win on every
+ * replica.
+ */
 function longerPrefix(a: CounterPrefix, b: CounterPrefix): CounterPrefix {
   if (a.upTo !== b.upTo) return a.upTo > b.upTo ? a : b;
   if (a.plus !== b.plus) return a.plus > b.plus ? a : b;
@@ -106,12 +118,15 @@ function foldContiguous(set: IncrementSet): IncrementSet {
   return { prefix, beyond };
 }
 
-/** Extends the prefixes, where they have begun, up to there. The caller knows that no increment up to there is still to come. */
+/**
+ * Extends the generation's existing prefixes to `upTo`. The caller guarantees that no increment up to `upTo` is still
+ * missing.
+ */
 export function foldUpTo({ seen, reset }: Generation, upTo: number): Generation {
   if (seen.prefix.upTo === 0 || upTo <= seen.prefix.upTo) return { seen, reset };
   const below = [...seen.beyond.keys()].filter((sequence) => sequence <= upTo).sort((x, y) => x - y);
   let prefix = seen.prefix;
-  // The reset prefix can follow as long as it holds everything that the seen one does.
+  // The reset prefix can be extended too, as long as it has every increment of the seen prefix.
   let resetPrefix = reset.prefix;
   let resetFollows = resetPrefix.upTo === prefix.upTo;
   const resetBeyond = new Map(reset.beyond);
@@ -150,7 +165,7 @@ export function decodeIncrements(r: ByteReader): IncrementSet {
   if (prefix.upTo === 0 && (prefix.plus !== 0n || prefix.minus !== 0n))
     throw new DecodeError('a counter has sums but no increments');
   const beyond = new Map<number, bigint>();
-  let previous = prefix.upTo === 0 ? 0 : prefix.upTo + 1; // the next in line would have been folded
+  let previous = prefix.upTo === 0 ? 0 : prefix.upTo + 1; // `upTo + 1` would have been folded
   const count = r.count(2);
   for (let i = 0; i < count; i++) {
     const sequence = r.varint();

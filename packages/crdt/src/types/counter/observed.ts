@@ -12,10 +12,10 @@ import {
   type IncrementSet,
 } from './increments.ts';
 
-/** What a reset or a delete saw, by replica and generation. */
+/** The increments that a reset or delete observed, by replica and generation. */
 export type ObservedIncrements = ReadonlyMap<ReplicaId, ReadonlyMap<number, IncrementSet>>;
 
-/** The increments that a reset of `observed` takes away; a sum of one increment is one. */
+/** The increments that a reset of `observed` removes. A prefix with a single increment is listed as a dot. */
 export function takenIn(observed: ObservedIncrements): Taken {
   const dots: Dot[] = [];
   const sums: IncrementSum[] = [];
@@ -38,7 +38,9 @@ export function renamed(
   return known;
 }
 
-/** The same increments, one of them under another dot: its copy, which counts in its stead (see `DotAlias`). */
+/**
+ * Replaces the dot of a duplicate increment with that of its original, which is the one that counts (see `DotAlias`).
+ */
 function renameIncrement(
   observed: ObservedIncrements,
   { from, to, amount, generations }: DotAlias,
@@ -48,7 +50,7 @@ function renameIncrement(
   if (sets === undefined || source === undefined || !holds(source, from.sequence)) return observed;
   const renamed = new Map(observed);
   renamed.set(from.replica, new Map(sets).set(generations.from, without(source, from.sequence, amount)));
-  // Otherwise it was reset, and is forgotten.
+  // The original was already reset and collected.
   if (generations.to === null) return renamed;
   const others = renamed.get(to.replica);
   const target = others?.get(generations.to) ?? noIncrements;
