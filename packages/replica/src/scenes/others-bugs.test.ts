@@ -13,7 +13,7 @@ describe('bugs of others', () => {
     const take: Operation = { kind: 'swap', key: 'k', oldValue: utf8Encode('free'), newValue: utf8Encode('mine') };
     const first = world.call(leader, take, { client: 'a', sequence: 1 });
     world.settle(first);
-    // Its answer never arrived. Somebody else gives it back before the retry: a second swap would succeed.
+    // The response is lost. Another client frees the key before the retry, so a second swap would succeed.
     world.settle(world.call(others[0] as string, set('k', 'free'), { client: 'b' }));
     for (const name of world.names) {
       expect(world.settle(world.call(name, take, { client: 'a', sequence: 1, retry: true }))).toMatchObject({

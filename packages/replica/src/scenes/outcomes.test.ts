@@ -51,7 +51,7 @@ describe('outcomes', () => {
     const resolved = world.settle(world.call(leader, { kind: 'resolve', ticket: ticketOf(answer) }));
     const value = valueOf(world.settle(world.call(leader, get('k'))));
     expect(resolved).toMatchObject(value === 'v' ? { outcome: 'applied' } : { outcome: 'notApplied' });
-    // It stays as it was told.
+    // A retry returns the same outcome that `resolve` reported.
     expect(world.settle(world.call(others[0] as string, set('k', 'v'), { sequence: 1, retry: true }))).toMatchObject(
       value === 'v' ? { outcome: 'applied' } : { outcome: 'notApplied' },
     );

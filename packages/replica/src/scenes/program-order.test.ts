@@ -9,7 +9,7 @@ const remove = (key: string, consistent = false): Operation => ({ kind: 'delete'
 const read = (key: string, type: ValueType, consistent: boolean): Operation =>
   type === 'register' ? get(key, consistent) : { kind: 'read', key, type, consistent };
 
-/** What a reader is told, without stamps and contexts, which promotion may change. */
+/** The result of a read, without timestamps and causal contexts, which promotion may change. */
 function told(answer: Answer): unknown {
   if (answer.kind !== 'key') return answer.kind === 'error' ? answer.code : answer;
   const { value, view } = answer;
@@ -56,7 +56,9 @@ function drawWrite(random: SeededRandom, number: number): Operation {
   }
 }
 
-/** The majority deletes some key and forgets the tombstone, after everything that the isolated node has written. */
+/**
+ * The majority deletes another key and collects its tombstone, which is later than every write of the isolated node.
+ */
 function collectLater(world: World, leader: string): void {
   world.run(1_000);
   world.settle(world.call(leader, set('other', 'x'), { client: 'z' }));

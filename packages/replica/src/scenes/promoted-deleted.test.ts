@@ -6,9 +6,9 @@ import { RegionsWorld } from '../testing/regions-world.ts';
 import { set } from '../testing/world.ts';
 
 /*
- * No region is evicted. r2 has three nodes. One that is away changes a key without a quorum; meanwhile r1 deletes the key. r1 forgets the
- * tombstone, and r2 does not yet, as it hears late what r1 has applied. Then the change is promoted at r2, where the tombstone is, and
- * goes to r1, where it is not.
+ * A disconnected node of r2 makes a quorum-less write to a key while r1 deletes that key. r1 collects the tombstone. r2
+ * keeps it, because r1's positions reach it late. The write is then promoted in r2, which has the tombstone, and
+ * replicated to r1, which does not. No region is evicted.
  */
 function promotedOn(first: ValueChange, late: ValueChange): { then: unknown[]; after: unknown[] } {
   const world = new RegionsWorld({ nodes: [1, 3], timing: { tombstoneKeepMs: 100 } });
@@ -30,11 +30,11 @@ function promotedOn(first: ValueChange, late: ValueChange): { then: unknown[]; a
   const answer = world.ask('r2', operation, { node: away });
   if (answer.kind !== 'key' || answer.receipt === undefined) throw new Error(JSON.stringify(answer));
   world.run(200);
-  // What r1 has applied, r2 does not hear.
+  // r2 does not learn r1's positions.
   world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'heartbeat');
   world.ask('r1', del('k'));
   world.until(() => !hasRecord(world, 'r1', 'k'), 20_000, 'r1 forgets it');
-  // Nor does r1 take the state of r2 for the next three seconds.
+  // r1 cannot run anti-entropy with r2 for the next three seconds either.
   world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'heartbeat') && !(to === 'r1' && m.kind === 'digests');
   r2.heal();
   world.run(1_500);

@@ -15,7 +15,7 @@ function pendingAt(world: World, node: string): readonly PendingWrite[] {
   return [...partitionOf(world, node).pending.all()];
 }
 
-/** n3 leads, n1 and n2 hear of nobody but each other. */
+/** Makes n3 the leader, and lets n1 and n2 reach only each other. */
 function apart(world: World): void {
   const leader = world.awaitLeader();
   if (leader !== 'n3')
@@ -26,7 +26,10 @@ function apart(world: World): void {
   world.cut('n2', 'n3');
 }
 
-/** n1 writes twice, and the first push is lost; while n1 is away, n2 has the second write promoted. Then n1 is back. */
+/**
+ * n1 writes twice, and its first push is lost. While n1 is unavailable, n2 gets the second write promoted. Then n1
+ * returns.
+ */
 function withoutTheFirst(second: Operation, meanwhile: (world: World) => void): World {
   const world = new World({ timing: { tombstoneKeepMs: 100 } });
   let isLost = true;
@@ -67,7 +70,7 @@ it('I11: a quorum-less write that its own node overwrote does not come back afte
 
 it('a node that refused a push for want of room takes nothing that its origin wrote later before it has that', () => {
   const world = new World({ limits: { ...defaultLimits, pendingCountMax: 3 } });
-  // n1 has room: what n2 pushes there does not come through.
+  // Drop the pushes of n2, so that n1 stays below its limit of pending writes.
   world.passes = (from, _to, message) => !(from === 'n2' && message.kind === 'push');
   apart(world);
   for (const key of ['x', 'y', 'z']) world.settle(world.call('n2', set(key, '1', false), { client: 'b' }));

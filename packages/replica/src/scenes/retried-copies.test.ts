@@ -23,7 +23,7 @@ it('tells of both copies of a retried write that they were superseded', () => {
   }
 });
 
-/** Found by the simulator, seed 78 of the day. */
+/** Found by the simulator, daily seed 78. */
 it('tells so of the second copy also when the result of the first is forgotten', () => {
   const world = new World({ nodeCount: 5 });
   world.awaitLeader();

@@ -5,7 +5,10 @@ import { get, set, valueOf, World } from '../testing/world.ts';
 const savedIndex = (world: World, name: string): number =>
   storedPartitions(world.replica(name).stored)[0]?.applied ?? 0;
 
-/** Counts `k` up for `ms`. Returns what `name` read locally at each time, and the indices at which its state was saved. */
+/**
+ * Increments `k` for `ms`. Returns the local reads of node `name` over time, and the log indices at which it saved its
+ * state.
+ */
 function countUp(world: World, name: string, ms: number) {
   const leader = world.awaitLeader();
   const reads: { atMs: number; count: number }[] = [];

@@ -7,8 +7,9 @@ import { World } from '../testing/world.ts';
 const update = (key: string, change: ValueChange): Operation => ({ kind: 'update', key, change, consistent: false });
 
 /**
- * The client wrote at `a`, lost the answer and retried at `b`, which is cut off. What it does at `b` then is promoted once `b`
- * is back; `check` is called with the local read at `b` all the way, and with the consistent one in the end.
+ * The client writes at node `a`, loses the response and retries at node `b`, which is partitioned. Its next writes at
+ * `b` are promoted when `b` reconnects. `check` receives the local reads at `b` throughout, and a consistent read at
+ * the end.
  */
 function retriedAtSecondNode(
   write: Operation,
@@ -128,7 +129,7 @@ it('I9: other regions also see the sibling replaced that a context named by its 
   const world = new RegionsWorld({ nodes: [3, 1] });
   world.awaitLeaders();
   const home = world.world('r1');
-  // The log alone has to tell them; an exchange of states would mend anything.
+  // Block anti-entropy, which would repair any error in what the region log carries.
   world.passes = (_from, _to, { kind }) => kind !== 'digestsAsk';
   const leader = home.awaitLeader();
   const [a = '', b = ''] = home.names.filter((name) => name !== leader);

@@ -33,7 +33,7 @@ function withKeys(count: number, options: WorldOptions = {}): { world: World; as
   return region;
 }
 
-/** Returns a function that tells how many stored records of a kind scans have visited since its last call. */
+/** Returns a function that reports how many stored records of a kind scans have visited since its last call. */
 function countVisits(kind: RegExp = /k\/app\//): () => number {
   // oxlint-disable-next-line typescript/unbound-method -- It is called on the store below.
   const { scan } = StagedStore.prototype;

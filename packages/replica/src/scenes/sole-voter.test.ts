@@ -2,7 +2,10 @@ import { nodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
-/** n2 has lost its disk and is taken off the list. Just then n3 loses its own, and the operator goes on with what n1 has. */
+/**
+ * n2 loses its disk. During its removal from the members, n3 loses its disk too, and the operator restarts n1 as the
+ * sole survivor.
+ */
 it('a sole voter leads although its log ends with a change of members that nobody agreed on', () => {
   const world = new World();
   expect(world.awaitLeader()).toBe('n1');

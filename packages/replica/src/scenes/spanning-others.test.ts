@@ -21,7 +21,10 @@ function led(): World {
   return world;
 }
 
-/** Partition 0 holds `k0` for a transaction, and partition 1 does not hear of it until `world.passes` lets it. */
+/**
+ * Starts a transaction for which partition 0 locks `k0`. Partition 1 receives nothing of it until the test resets
+ * `world.passes`.
+ */
 function held(world: World): Call {
   world.passes = (_, __, message) => !isForward(message, 1);
   const call = world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });
@@ -111,7 +114,7 @@ describe('the ticket of a transaction over several partitions', () => {
     world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });
     const partitionOf = (id: number): StateMachine => world.replica('n3').partitionsForTests[id]!.state;
     world.until(() => partitionOf(1).spanning.prepared.size === 1);
-    // Its home decides, and partition 1 does not hear of that.
+    // The home partition decides, but partition 1 does not receive the decision.
     world.passes = (_, __, message) => !isForward(message, 1);
     world.until(() => partitionOf(0).spanning.decisions.size === 1);
     const ticket = `r:0:${world.clientOf('t')}:1`;

@@ -74,7 +74,7 @@ describe('a transaction over several partitions', () => {
   it('ends although every leader it came to died before it told anybody', () => {
     const world = region();
     let isMute = true;
-    // What partitions say to each other is lost, and with it all that their leaders remember of it.
+    // Drop the messages between partitions, so that the transaction can resume only from replicated state.
     world.passes = (_, __, message) => !isMute || message.kind !== 'forward' || message.partition === 0;
     const call = world.call('n1', txn([put(k0, 'x'), put(k1, 'x'), put(k2, 'x')]), { timeoutMs: 20_000 });
     const isPrepared = (): boolean =>
@@ -101,7 +101,7 @@ describe('a transaction over several partitions', () => {
   it('is not applied, and lets go of its keys, if its fence comes first', () => {
     const world = region();
     world.passes = (_, __, message) => message.kind !== 'forward' || message.partition !== 1;
-    // The second participant is led by another node than the first, so that it hears nothing.
+    // The two participants need different leaders, or the second would receive the command locally.
     const [a, b] = [world.leader(0)!, world.leader(1)!];
     if (a === b) {
       world.replica(b).partitionsForTests[1]!.transferLeadership(world.names.find((name) => name !== a)!);

@@ -49,7 +49,7 @@ describe('a turn that has no time for all that is committed', () => {
       most = Math.max(most, sum(applied()) - then);
     }
     expect(most).toBeLessThanOrEqual(2);
-    // None waits until another one is done.
+    // Every partition makes progress; none waits for another to finish.
     expect(applied().every((index, i) => index > (before[i] ?? 0))).toBe(true);
     world.until(() => calls.every(({ answer }) => answer !== undefined));
   });
@@ -90,12 +90,12 @@ const add = (key: string, element: string): Operation => ({
   consistent: true,
 });
 
-/** What a node has to decode before it changes them takes a millisecond for some 8 KiB. */
+/** A node must decode a set before it can change it, which takes about 1 ms per 8 KiB. */
 describe('many large sets that change at once', () => {
   it('are not changed by one entry, unless they are at hand', () => {
     const world = new World({ nodeCount: 1 });
     const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
-    /** Entries that it takes to add one to each. */
+    /** Adds `element` to every set, and returns how many log entries that took. */
     const entries = (element: string): number => {
       const before = applied();
       const calls = keys.map((key) => world.call('n1', add(key, element)));
@@ -108,7 +108,7 @@ describe('many large sets that change at once', () => {
     world.crash('n1');
     world.start('n1');
     world.awaitLeader();
-    // One of them is decoded once, however much is added to it.
+    // A set is decoded only once, however many elements are added to it.
     const before = applied();
     const calls = Array.from({ length: 100 }, (_, i) => world.call('n1', add(keys[0]!, `more ${i}`)));
     world.until(() => calls.every(({ answer }) => answer !== undefined));
@@ -128,7 +128,7 @@ describe('many large sets that change at once', () => {
     world.until(() => world.isConverged());
     world.cut('r1', 'r2');
     addAll('last');
-    // All is saved by then: what is applied again at the start would be decoded.
+    // Let the node save its state, because a replay at the restart would decode the sets.
     world.run(200);
     world.stopRegion('r2');
     world.startRegion('r2');
@@ -136,7 +136,7 @@ describe('many large sets that change at once', () => {
     const applied = (): number => world.world('r2').replica('n1').status().partitions[0]?.applied ?? 0;
     const before = applied();
     world.heal();
-    // To look at the values meanwhile would have them decoded.
+    // Wait without reading the values, because a read would decode them.
     world.run(2_000);
     expect(applied() - before).toBeGreaterThanOrEqual(keys.length);
     expect(world.isConverged()).toBe(true);

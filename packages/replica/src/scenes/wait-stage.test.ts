@@ -10,7 +10,7 @@ function afterOf(world: World, node: string, waitMs: number | null): After {
   return { waitMs, partitions: partitions.map(({ partition, positions }) => ({ partition, positions, dots: [] })) };
 }
 
-/** A follower that is cut off and lacks the value "new". */
+/** Sets up a partitioned follower that lacks the value "new". */
 function lagging(): { world: World; leader: string; node: string; written: Answer } {
   const world = new World();
   const leader = world.awaitLeader();

@@ -276,7 +276,7 @@ describe('a split', () => {
 });
 
 describe('a watch over partitions on several nodes', () => {
-  /** Partitions 1 and 2 each have one holder, and `asked` holds neither. */
+  /** Partitions 1 and 2 each have one replica, and the node `asked` hosts neither. */
   function spread(): { world: World; asked: string; holderOf: (partition: number) => string } {
     const world = new World({ nodeCount: 4, partitionCount: 3, replication: 1 });
     const holders = (partition: number): string[] =>

@@ -1,26 +1,58 @@
 import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
 
 /**
- * Layout of the storage's key space. Partition numbers are 4, indices and times 12 hex digits, so that they sort.
+ * The layout of the storage key space. Partition numbers (P) have 4 hex digits, and indices and times have 12, so that
+ * keys sort numerically.
  *
- * | key | record |
- * | --- | --- |
- * | `m/node` | last dot and stamp of this replica |
- * | `m/epoch` | the epoch of the region's watch cursors |
- * | `m/admitted` | an index of partition 0 at which all groups had admitted this data directory |
- * | `m/features` | only 0.3 uses it: the features that members and other regions last announced |
- * | `m/version` | the highest cluster version that this node knows, and whether this release created its region |
- * | `m/synchronized` | whether the region has synchronized with another one, as far as this node knows |
- * | `m/history` | this node founded its region with history |
- * | `m/slices` | once a partition has split: which keys each has, as far as this node knows |
- * | `r/P/hard`, `r/P/log`, `r/P/gen`, `r/P/life` | raft's hard state; the point up to which the log was compacted; the active generation; how often the node began to leave the group |
- * | `r/P/resigned` | the term and commit index at which this node last stopped leading with uncommitted entries |
- * | `l/P/INDEX` | log entry with its hash chain |
- * | `w/P/NUMBER` | pending writes that this node got in one turn |
- * | `s/P/G/…` | applied state, generation G: `h` header, `k/KEY` value, `c/CLIENT` session, `c/CLIENT/SEQ` result, `x/TIME/CLIENT` and `z/TIME/CLIENT` sessions by activity, `I/NAME` result by idempotency key, `J/TIME/NAME` its expiry, `Iv/NAME` value that such results share, `Ir/NAME` its references, `Ib/` their total size, `e/LEASE` lease, `y/TIME/LEASE` lease expiry, `q/LEASE/KEY` key on a lease, `L/KEY` lock delay, `M/TIME/KEY` its end, `N/` session index, `t/PAGE` receipts, `t/PAGE/k` their keys, `a/REPLICA/SEQ` copy of a retried write, `o/SEQ` conflict, `n/NODE` member, `p/PARTITION` holders, `f/INDEX` feed, `f/p/KEY` purge of values in the feed, `g/ORIGIN/SEQ` region log, `v/ORIGIN/SEQ/KEY` tombstones by the entry that made them, `b/PAGE` digests, `d/KEY` deletes that are forgotten while a region is out, `r/CLIENT/PAGE` old numbers of a session, `H/REVISION` chunk of the history, `K/KEY\0REVISION` its index, `D/PREFIX` latest deletion without a tombstone, `P/KEY` purge, `m` records that a split took away are still here |
- * | `j/NUMBER` | in folders of format 7 alone: changes of the applied state that are not in their place yet |
+ * The node:
+ * - `m/node`: the node's last dot and timestamp
+ * - `m/epoch`: the epoch of the region's watch cursors
+ * - `m/admitted`: an index of partition 0 at which all groups had admitted this data directory
+ * - `m/features`: the features that members and other regions last announced (0.3 only)
+ * - `m/version`: the highest cluster version that this node knows, and whether this release created its region
+ * - `m/synchronized`: whether the region has synchronized with another one, as far as this node knows
+ * - `m/restored`, `m/survivor`: the last recovery, from a backup or as a sole survivor
+ * - `m/history`: present if this node founded its region with history
+ * - `m/slices`: after a split, the hash range of each partition, as far as this node knows
  *
- * A snapshot is received into the other generation and becomes the state by one write of `r/P/gen`.
+ * Each partition:
+ * - `r/P/hard`: Raft's hard state
+ * - `r/P/log`: the point up to which the log was compacted
+ * - `r/P/gen`: the active generation of the applied state
+ * - `r/P/life`: how many times the node has begun to leave the group
+ * - `r/P/resigned`: the term and commit index at which this node last stopped leading with uncommitted entries
+ * - `l/P/INDEX`: a log entry with its hash chain
+ * - `w/P/NUMBER`: the pending writes that this node received in one turn
+ * - `j/NUMBER`: changes of the applied state that are not yet under their own keys (storage format 7 only)
+ *
+ * The applied state, under `s/P/G/`, where G is the generation:
+ * - `h`: the header
+ * - `k/KEY`: a value
+ * - `c/CLIENT`, `c/CLIENT/SEQ`: a session, and the result of one of its commands
+ * - `x/TIME/CLIENT`, `z/TIME/CLIENT`: sessions by last activity
+ * - `r/CLIENT/PAGE`: the old sequence numbers of a session
+ * - `I/NAME`, `J/TIME/NAME`: a result by idempotency key, and its expiry
+ * - `Iv/NAME`, `Ir/NAME`, `Ib/`: a value that such results share, its references, and the total size of these values
+ * - `e/LEASE`, `y/TIME/LEASE`, `q/LEASE/KEY`: a lease, its expiry, and a key attached to it
+ * - `L/KEY`, `M/TIME/KEY`: a lock delay, and its expiry
+ * - `N/`: the session index
+ * - `t/PAGE`, `t/PAGE/k`: receipts, and their keys
+ * - `a/REPLICA/SEQ`: a duplicate of a retried write
+ * - `o/SEQ`: a record of the conflict ledger
+ * - `n/NODE`: a member
+ * - `p/PARTITION`: the nodes that host a partition
+ * - `f/INDEX`, `f/p/KEY`: the watch feed, and a purge of values in it
+ * - `g/ORIGIN/SEQ`: a region log
+ * - `w/ORIGIN/SEQ`: an entry of another region's log that is held back for a cross-partition transaction
+ * - `v/ORIGIN/SEQ/KEY`: tombstones, by the region-log entry that created them
+ * - `b/PAGE`: anti-entropy digests
+ * - `d/KEY`: a legacy tombstone, for a delete that was collected while a region is evicted
+ * - `H/REVISION`, `K/KEY\0REVISION`: a chunk of the history, and its index
+ * - `D/PREFIX`: the latest deletion without a tombstone
+ * - `P/KEY`: a purge
+ * - `m`: present until the records that a split moved to the other half are deleted
+ *
+ * A node receives a snapshot into the inactive generation, and activates it with one write of `r/P/gen`.
  */
 export const nodeRecordKey = 'm/node';
 export const epochKey = 'm/epoch';
@@ -47,6 +79,7 @@ export function mayHoldUserKeys({ from, to }: { readonly from: string; readonly 
   return kind.length < stateKindLength || kind.endsWith('k') || !to.startsWith(kind);
 }
 
+/** The storage keys of one partition's Raft state and log. */
 export interface RaftKeys {
   readonly hard: string;
   readonly log: string;
@@ -72,6 +105,7 @@ export function raftKeys(partition: PartitionId): RaftKeys {
   };
 }
 
+/** The storage keys of one partition's pending writes. A pack holds the writes of one turn. */
 export interface PendingKeys {
   readonly from: string;
   readonly to: string;
@@ -90,8 +124,9 @@ export function pendingKeys(partition: PartitionId): PendingKeys {
   };
 }
 
+/** The storage keys of one generation of a partition's applied state. The top of this file lists the records. */
 export interface StateKeys {
-  /** All of this generation: from <= key < to. */
+  /** The range of the whole generation: `from` <= key < `to`. */
   readonly from: string;
   readonly to: string;
   readonly header: string;
@@ -101,7 +136,10 @@ export interface StateKeys {
   readonly user: (key: string) => string;
   readonly session: (client: ClientId) => string;
   readonly result: (client: ClientId, sequence: number) => string;
-  /** Sessions by last activity; those with quorum-less writes, which are kept longer, stand apart under `z`. */
+  /**
+   * Sessions by last activity. Sessions with quorum-less writes are kept longer, so they have their own index under
+   * `z`.
+   */
   readonly sessionActive: (atMs: number, client: ClientId | '') => string;
   readonly sessionActiveQuorumless: (atMs: number, client: ClientId | '') => string;
   readonly lease: (lease: string) => string;
@@ -115,15 +153,15 @@ export interface StateKeys {
   readonly conflict: (order: number) => string;
   readonly member: (node: NodeId) => string;
   readonly feed: (index: number) => string;
-  /** Among the records of the feed, and after all of its indices. */
+  /** The purge records lie within the feed's key range, after all of its indices. */
   readonly feedPurges: { readonly from: string; readonly to: string };
-  /** Entries of an origin's log from this number on. */
+  /** The record of an origin's log whose entries begin at number `first`. */
   readonly regionLog: (origin: ReplicaId, first: number) => string;
   readonly regionLogEnd: (origin: ReplicaId) => string;
   readonly tombstone: (origin: ReplicaId, sequence: number, key: string) => string;
   readonly digestPage: (page: number) => string;
   readonly legacyTombstone: (key: string) => string;
-  /** `x`, `y`, … : the range of one kind of record. */
+  /** The key range of one kind of record, such as `x` or `y`. */
   readonly range: (letter: string) => { from: string; to: string };
 }
 

@@ -3,12 +3,12 @@ import { lowerBound } from './ordered-map.ts';
 import type { StorageRange, StorageRecord, StorageSource, StorageView, StorageWrite } from '../ports/storage.ts';
 
 /**
- * The storage port in memory, for tests and the simulator. Batches become durable only when the owner says so
- * ({@link flushOne}), so a test decides what a crash loses.
+ * In-memory storage for tests and the simulator. A batch becomes durable only at {@link flushOne}, so a test controls
+ * what a crash loses.
  */
 export class MemoryStorage implements StorageSource {
   #durable: Map<string, Uint8Array> = new Map();
-  /** Keys of `#durable` in order; null while nobody has asked for it. */
+  /** The keys of `#durable` in order, or null if they have not been sorted yet. */
   #ordered: string[] | null = [];
   #queued: (readonly StorageWrite[])[] = [];
   /** True while a view shares `#durable`; the next write copies it first. */
@@ -61,7 +61,7 @@ export class MemoryStorage implements StorageSource {
     }
   }
 
-  /** A power cut: all that is not durable is gone. */
+  /** Simulates a power failure, which loses all queued batches. */
   crash(): void {
     this.#queued = [];
   }

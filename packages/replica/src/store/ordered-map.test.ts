@@ -42,7 +42,7 @@ describe('an ordered map', () => {
     const draw = (): string => `w/${randomInt(random, 1_000, 9_999)}`;
     for (let step = 0; step < 8_000; step++) {
       const key = draw();
-      // It grows first, and goes on at that size.
+      // The map grows first, and then stays at about that size.
       if (step < 5_000 || step % 2 === 0) {
         map.set(key, step);
         model.add(key);

@@ -1,42 +1,42 @@
 import { compareText } from '@skerry/base';
 import { stateKindLength } from './keys.ts';
 
-/** Holds the values of an {@link OrderedMap}. A `Map` is one. */
+/** Holds the values of an {@link OrderedMap}. A plain `Map` implements it. */
 export interface KeyTable<V> {
   readonly size: number;
   has(key: string): boolean;
   get(key: string): V | undefined;
   set(key: string, value: V): void;
   delete(key: string): void;
-  /** It may leave out those that do not begin with `prefix`. */
+  /** `prefix` is a hint: the table may omit keys that do not begin with it. */
   keys(prefix?: string): Iterable<string>;
 }
 
-/** Keys of one kind in order. */
+/** The sorted keys of one kind of record. */
 interface Index {
-  /** As of the last range; those that were deleted since are still in it. */
+  /** The keys as of the last range scan. Keys that were deleted since then are still listed. */
   ordered: string[];
-  /** Set since, in no order. */
+  /** The keys added since the last range scan, unsorted. */
   added: string[];
-  /** Put into `ordered` one by one since that was last made anew. */
+  /** The number of keys inserted individually into `ordered` since it was last rebuilt. */
   inserted: number;
 }
 
-/** An index that nobody asked for while so many keys came is forgotten. */
+/** An index is dropped when this many keys, plus a quarter of its size, are added without a range scan. */
 const addedMax = 4_096;
-/** Where a range is asked for after every few changes, these are put into a list of so many times their number one by one. */
+/** New keys are inserted individually if the sorted list is this many times longer. Otherwise the list is rebuilt. */
 const insertRatio = 64;
 
 /**
- * A map by storage key that also gives ranges in key order. Order is kept for the kinds of records of which ranges are asked
- * for; that of many keys (values, say) hardly ever is.
+ * A map of storage keys that supports range scans. It sorts lazily, and separately for each kind of record (a key
+ * prefix, see `kindOf`), because the most numerous kinds, such as values, are rarely scanned.
  */
 export class OrderedMap<V> {
   readonly #values: KeyTable<V>;
   readonly #indices: Map<string, Index> = new Map();
-  /** Of all keys that were set; null: no range has gone over several. */
+  /** The kinds of all keys that were set, or null until a range spans several kinds. */
   #kinds: Set<string> | null = null;
-  /** Successive keys are mostly of one kind, and a text that is used again need not be hashed again. */
+  /** Successive keys are usually of the same kind, and reusing the string avoids hashing it again. */
   #lastKind = '';
 
   constructor(values: KeyTable<V> = new Map()) {
@@ -55,7 +55,7 @@ export class OrderedMap<V> {
     return this.#values.get(key);
   }
 
-  /** In no order. */
+  /** Returns the keys in no particular order. */
   keys(): Iterable<string> {
     return this.#values.keys();
   }
@@ -71,8 +71,9 @@ export class OrderedMap<V> {
   }
 
   /**
-   * Keys with from <= key < to, in order, or from the last one back. They are looked for as they are asked for: who wants few of
-   * many pays for few. What is set or deleted meanwhile may be among them or not.
+   * Yields the keys with `from` <= key < `to`, in ascending order or in reverse. Iteration is lazy, so a caller that
+   * stops early pays only for the keys that it read. Keys that are set or deleted during the iteration may or may not
+   * appear.
    */
   *range(from: string, to: string, reverse = false): Generator<string, void, undefined> {
     if (this.#values.size === 0) return;
@@ -88,7 +89,10 @@ export class OrderedMap<V> {
     }
   }
 
-  /** A snapshot goes over all kinds of a partition. Each is put in order when its turn comes, and stays so. */
+  /**
+   * The kinds that overlap a range, such as a snapshot's scan of a whole partition. Each kind is sorted when the scan
+   * reaches it, and stays sorted.
+   */
   #kindsIn(from: string, to: string, reverse: boolean): string[] {
     this.#kinds ??= new Set(Array.from(this.#values.keys(), kindOf));
     const kinds = [...this.#kinds]
@@ -131,11 +135,15 @@ export class OrderedMap<V> {
   }
 }
 
+/** The first character of a key, or for applied state (`s/…`) the prefix that includes the record's letter. */
 function kindOf(key: string): string {
   return key.charCodeAt(0) === 0x73 ? key.slice(0, stateKindLength) : key.charAt(0);
 }
 
-/** The order of UTF-16 units, which the engine has several times as fast, is that of code points where there are no surrogates. */
+/**
+ * Sorts by code point. The built-in sort by UTF-16 unit is several times faster, and gives the same order if there are
+ * no surrogates.
+ */
 function sort(keys: string[]): string[] {
   return keys.some((key) => /[\ud800-\udfff]/.test(key)) ? keys.sort(compareText) : keys.sort();
 }
@@ -145,7 +153,7 @@ function insert(ordered: string[], key: string): void {
   if (ordered[at] !== key) ordered.splice(at, 0, key);
 }
 
-/** Of both lists in order, what is still there, each key once. */
+/** Merges two sorted lists, without duplicates and without keys that `values` no longer has. */
 function joined(ordered: readonly string[], added: readonly string[], values: KeyTable<unknown>): string[] {
   const all: string[] = [];
   let [i, j] = [0, 0];

@@ -5,7 +5,7 @@ import { storageKeyBytesMax, type StorageWrite } from '../ports/storage.ts';
 const offsetBits = 16;
 const segmentBytes = 1 << offsetBits;
 const slotsMin = 64;
-/** An eviction rebuilds the index, so it frees this share of the budget at once. */
+/** An eviction rebuilds the index, so each one frees at least this fraction of the budget. */
 const evictedShare = 1 / 4;
 
 /** A record is its state, the lengths of its key (2 bytes) and value (4 bytes), the key as UTF-8, and the value. */
@@ -32,7 +32,7 @@ type Position = number;
  * The oldest segments are evicted once the table exceeds its budget, but never before their records are durable.
  */
 export class RecordTable {
-  /** The records that the next save writes, and the bytes of their keys and values. */
+  /** The number of records that the next save writes, and the total size of their keys and values. */
   dirtyCount = 0;
   dirtyBytes = 0;
   readonly #bytesMax: number;

@@ -3,7 +3,7 @@ interface LogLimits {
   readonly logKeepBytes: number;
 }
 
-/** How far one partition has got. */
+/** The progress of one partition. */
 export interface Progress {
   readonly state: { readonly applied: number };
   /** The applied index of the saved state. The log cannot be compacted beyond it. */
@@ -15,7 +15,7 @@ export interface Progress {
 /** The applied state that has not been saved. */
 export interface Unsaved {
   readonly deferredCount: number;
-  /** What a save would write. */
+  /** The number of bytes that a save would write. */
   readonly deferredBytes: number;
   /** This includes overwritten values, so it measures what a restart would replay. */
   readonly changedBytes: number;
@@ -36,7 +36,10 @@ const checkEveryMs = 80;
  * appends stop, the stored commit index falls behind, and the state is saved instead.
  */
 export class SaveSchedule {
-  /** Replicas apply the same entries. Different limits keep them from pausing together, so a majority goes on committing. */
+  /**
+   * Scales the limits per node. Replicas apply the same entries, and different limits keep them from pausing together,
+   * so a majority keeps committing.
+   */
   readonly #scale: number;
   readonly #limits: LogLimits;
   #savedMs: number;

@@ -2,8 +2,9 @@ import { compareText } from '@skerry/base';
 import type { StorageRange, StorageReader, StorageRecord } from '../ports/storage.ts';
 
 /**
- * The records of `under` in a range, overlaid: of each of the keys in `over`, which are those of the range in its order, counts
- * what `valueOf` says (null: it is deleted). Lazy: `valueOf` is asked when its key's turn has come.
+ * Scans a range of `under`, merged with an overlay. `over` yields the overlay's keys in that range, in scan order. For
+ * those keys, `valueOf` supplies the value, or null for a deleted key. It is called lazily, when the scan reaches the
+ * key.
  */
 export function* scanOver(
   under: Pick<StorageReader, 'scan'>,

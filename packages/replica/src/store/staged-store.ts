@@ -5,61 +5,66 @@ import type { StorageRange, StorageReader, StorageRecord, StorageSource, Storage
 import { RecordTable } from './record-table.ts';
 import { scanOver } from './scan-over.ts';
 
-/** A record that is made when it is first wanted. */
+/** Encodes a record's value when it is first needed. */
 type Made = () => Uint8Array;
 
+/** A write in the overlay that is not yet durable. */
 interface Staged {
   readonly key: string;
-  /** null: deleted. Made by the time it enters a batch, and unchanged until that is durable. */
+  /**
+   * Null for a delete. A lazy value is encoded before it enters a batch, and then stays unchanged until the batch is
+   * durable.
+   */
   value: Uint8Array | null | Made;
   /** Its share of {@link StagedStore.deferredBytes}. */
   bytes: number;
-  /** It is in no batch yet. */
+  /** True until the write enters a batch. */
   isDeferred: boolean;
-  /** A later write of the key stands in the overlay. */
+  /** True if the overlay has a later write of the same key. */
   isOvertaken: boolean;
 }
 
-/** Wants to know which keys with this beginning were deferred. */
+/** Collects in `changed` the keys with this prefix that receive a deferred write. */
 interface Follower {
   readonly prefix: string;
   readonly changed: Set<string>;
 }
 
-/** What a change of a value that is made later counts for: about as much as the change, and not as the value. */
+/** The bytes charged for each write of a lazy value. This estimates the size of the change, not of the whole value. */
 const madeBytes = 128;
-/** The budget of the table of registers, for all partitions of a node. */
+/** The memory budget of the register table, for all partitions of a node. */
 const registerBytesMax = 16 * 1_024 * 1_024;
 
 /**
- * The storage as this replica has written it: durable records overlaid with what is under way. Two kinds of writes:
+ * The node's view of its storage: the durable records, overlaid with the writes that are not yet durable. There are two
+ * kinds of writes:
  *
- * - `put` and `delete` go into the next batch: what must be durable before something is sent or acknowledged (log, hard
- *   state, pending writes).
- * - `defer` and `deferDelete` wait for {@link promoteDeferred}: applied state, which the log can make again, and which would
- *   cost each call a second sync. Changes of one key in between cost one write. All deferred writes enter one batch together, so
- *   the applied index and the data are never apart (etcd #13766).
+ * - `put` and `delete` enter the next batch. They are for data that must be durable before a message or acknowledgment
+ *   is sent: the log, the hard state and pending writes.
+ * - `defer` and `deferDelete` wait for {@link promoteDeferred}. They are for applied state, which the log can rebuild,
+ *   and which would otherwise cost each call a second sync. Repeated changes of a key cost one write. All deferred
+ *   writes enter the same batch, so the applied index always matches the data (etcd #13766).
  *
- * Registers, the bulk of the state, are deferred in a table of their own, which also caches them. It takes precedence over the
- * overlay, so any other write of a key removes the key from it.
+ * Registers, the bulk of the state, are deferred in a separate table, which also caches them. That table takes
+ * precedence over the overlay, so any other write of a key removes the key from it.
  */
 export class StagedStore implements StorageReader {
-  /** What is durable, without the overlay. */
+  /** The durable records, without the overlay. */
   readonly durableSource: StorageSource;
   readonly #registers: RecordTable;
   /** The keys of the registers that storage may lack, as of the last scan. */
   #registerKeys: OrderedMap<true> = new OrderedMap();
   readonly #overlay: OrderedMap<Staged> = new OrderedMap();
-  /** What the next batch writes, in order. */
+  /** The writes of the next batch, in order. */
   #current: (Staged | StorageWrite)[] = [];
   #deferred: Staged[] = [];
   /** Deferred writes that may enter a batch before the others. */
   #early: Staged[] = [];
-  /** The next batch has the deferred writes. */
+  /** True if the next batch includes the deferred writes. */
   #isSaving = false;
   #deferredBytes = 0;
   #changedBytes = 0;
-  /** Batches that were taken and are not durable, oldest first. */
+  /** The batches that were taken and are not yet durable, oldest first. */
   readonly #underWay: { readonly id: number; readonly writes: readonly (Staged | StorageWrite)[] }[] = [];
   #nextBatch = 1;
   #followers: readonly Follower[] = [];
@@ -107,14 +112,18 @@ export class StagedStore implements StorageReader {
     this.#registers.write(key, value);
   }
 
-  /** Like {@link defer}, of a value that changes more often than it is written: `make` is called when it is wanted. */
+  /**
+   * Like {@link defer}, for a value that changes more often than it is saved. `make` encodes it when it is read or
+   * saved.
+   */
   deferMade(key: string, make: () => Uint8Array): void {
     this.#defer(key, make);
   }
 
   /**
-   * Like {@link defer}, of a new record that goes with the next batch, whatever causes that one. A stream of such records then does not
-   * make saves larger or more frequent. After a crash, or in a snapshot, they can be ahead of the applied index: their owner drops those.
+   * Like {@link defer}, for a new record that joins the next batch, whatever triggers that batch. A stream of such
+   * records therefore makes saves neither larger nor more frequent. After a crash or in a snapshot, they can be ahead
+   * of the applied index, and their owner must then drop them.
    */
   deferEarly(key: string, value: Uint8Array): void {
     this.#defer(key, value);
@@ -126,7 +135,7 @@ export class StagedStore implements StorageReader {
     this.#defer(key, null);
   }
 
-  /** Until the answer is called. */
+  /** Tracks deferred writes for `follower` until the returned function is called. */
   follow(follower: Follower): () => void {
     this.#followers = [...this.#followers, follower];
     return () => {
@@ -142,7 +151,7 @@ export class StagedStore implements StorageReader {
     return this.#deferredBytes + this.#registers.dirtyBytes;
   }
 
-  /** Like {@link deferredBytes}, but with the values that were overwritten since. */
+  /** Like {@link deferredBytes}, but includes the values that were overwritten since the last save. */
   get changedBytes(): number {
     return this.#changedBytes;
   }
@@ -163,7 +172,7 @@ export class StagedStore implements StorageReader {
     this.#changedBytes = 0;
   }
 
-  /** True if {@link takeBatch} would give a batch. */
+  /** True if {@link takeBatch} would return a batch. */
   get hasBatch(): boolean {
     return this.#current.length > 0;
   }
@@ -173,15 +182,18 @@ export class StagedStore implements StorageReader {
     return this.#nextBatch;
   }
 
-  /** Batches taken and not durable. */
+  /** The number of batches that were taken and are not yet durable. */
   get underWayCount(): number {
     return this.#underWay.length;
   }
 
-  /** The writes are of use until {@link durable} is told of the batch. */
+  /**
+   * Returns the next batch, or null if it is empty. Its writes are valid only until {@link durable} is called for it.
+   */
   takeBatch(): { readonly id: number; readonly writes: readonly StorageWrite[] } | null {
     if (!this.hasBatch) return null;
-    // A batch with a save leaves exactly the state at its applied index.
+    // A batch that contains a save must store exactly the state at its applied index, so it takes no later early
+    // writes.
     if (!this.#isSaving && this.#early.length > 0) this.#promoteEarly();
     this.#isSaving = false;
     const id = this.#nextBatch++;
@@ -191,7 +203,7 @@ export class StagedStore implements StorageReader {
     return { id, writes: writes as readonly StorageWrite[] };
   }
 
-  /** Batches up to `id` are durable. */
+  /** Records that all batches up to `id` are durable, and removes their writes from the overlay. */
   durable(id: number): void {
     assert(id < this.#nextBatch, 'a batch is durable that was never taken', { id, next: this.#nextBatch });
     if (this.#registers.durable(id)) this.#registerKeys = new OrderedMap();
@@ -202,7 +214,8 @@ export class StagedStore implements StorageReader {
       for (const staged of oldest.writes) {
         if (!('isOvertaken' in staged)) continue;
         if (!staged.isOvertaken) this.#overlay.delete(staged.key);
-        // Tables that the map has outgrown point here until the next full collection, and would keep the bytes as long.
+        // Release the bytes. Hash tables that the map has outgrown still refer to this object until the next full
+        // garbage collection.
         staged.value = null;
       }
     }

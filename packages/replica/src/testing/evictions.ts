@@ -4,7 +4,7 @@ import type { StateHeader } from '../state/header.ts';
 import { RegionsWorld, stateOf, type RegionsOptions } from './regions-world.ts';
 import { set } from './world.ts';
 
-/* What tests of regions that evict each other have in common. Regions have one node and one partition. */
+/* Helpers for tests of regions that evict each other. Each region has one node and one partition. */
 
 export const del = (key: string, consistent = true): Operation => ({ kind: 'delete', key, consistent });
 export const update = (key: string, change: ValueChange): Operation => ({
@@ -16,7 +16,7 @@ export const update = (key: string, change: ValueChange): Operation => ({
 export const addElement = (key: string, element: string): Operation =>
   update(key, { type: 'set', action: 'add', element: utf8Encode(element) });
 
-/** A value or a tombstone. */
+/** True if the region stores a value or a tombstone for the key. */
 export function hasRecord(world: RegionsWorld, region: string, key: string): boolean {
   return [...world.world(region).replica('n1').partitionsForTests].some(({ state }) => state.read(key) !== null);
 }
@@ -27,7 +27,7 @@ export function header(world: RegionsWorld, region: string): StateHeader {
   return partition.state.header;
 }
 
-/** Cuts all but these pairs, as in `r1r2`. */
+/** Cuts all links between regions except `pairs`, which have the form `r1r2`. */
 export function only(world: RegionsWorld, ...pairs: string[]): void {
   world.heal();
   for (const x of world.regions)
@@ -38,14 +38,14 @@ export function evict(world: RegionsWorld, by: string, ...regions: string[]): vo
   for (const region of regions) world.ask(by, { kind: 'evictRegion', region: region as RegionId });
 }
 
-/** Of a set; null: no such key. */
+/** The elements of a set, or null if the key does not exist. */
 export function elements(world: RegionsWorld, region: string, key = 'k'): string[] | null {
   const answer = world.ask(region, { kind: 'read', key, type: 'set', consistent: true });
   if (answer.kind !== 'key' || answer.view?.type !== 'set') return null;
   return answer.view.elements.map((one) => utf8Decode(one) ?? '');
 }
 
-/** Each has the other on its list, and they have the same values. */
+/** True if neither region treats the other as evicted, and both have the same values. */
 export function areLevel(world: RegionsWorld, a: string, b: string): boolean {
   const isListed = (at: string, region: string): boolean =>
     header(world, at).regions.get(region as RegionId)?.outSince === null;
@@ -53,7 +53,7 @@ export function areLevel(world: RegionsWorld, a: string, b: string): boolean {
   return isListed(a, b) && isListed(b, a) && first === second;
 }
 
-/** Only these two reach each other, until they are level. */
+/** Connects only these two regions, and runs until they are in sync. */
 export function meet(world: RegionsWorld, a: string, b: string): void {
   only(world, `${a}${b}`);
   for (let left = 300; !areLevel(world, a, b); left--) {
@@ -62,7 +62,10 @@ export function meet(world: RegionsWorld, a: string, b: string): void {
   }
 }
 
-/** Regions of one node that forget deletes at once, have all written, and are level. */
+/**
+ * Starts `count` single-node regions that collect tombstones after 100 ms. Each has written one key, and all have
+ * converged.
+ */
 export function started(count: number, options: RegionsOptions = {}): RegionsWorld {
   const world = new RegionsWorld({
     nodes: Array.from({ length: count }, () => 1),
@@ -77,7 +80,7 @@ export function started(count: number, options: RegionsOptions = {}): RegionsWor
   return world;
 }
 
-/** All reach each other again, and come to the same. */
+/** Reconnects all regions, and runs until none is evicted and all have converged. */
 export function healed(world: RegionsWorld): void {
   world.passes = () => true;
   world.heal();

@@ -10,7 +10,7 @@ import type {
 } from '@skerry/api';
 import { World, type WorldOptions } from './world.ts';
 
-/* What tests of the history have in common. */
+/* Sends an operation to a node and runs the simulation until the node responds. */
 
 export type Ask = (operation: Operation | ControlOperation, options?: Parameters<World['call']>[2]) => Answer;
 
@@ -45,7 +45,7 @@ export function answerOf<K extends Answer['kind']>(answer: Answer, kind: K): Ext
   return answer as Extract<Answer, { kind: K }>;
 }
 
-/** All pages of a history. */
+/** Reads all pages of a history. */
 export function changesOf(ask: Ask, key: string, options: Partial<HistoryOperation> = {}): HistoryEntry[] {
   const entries: HistoryEntry[] = [];
   for (let query = historyQuery(key, options); ;) {
@@ -56,7 +56,7 @@ export function changesOf(ask: Ask, key: string, options: Partial<HistoryOperati
   }
 }
 
-/** All pages of a range. */
+/** Reads all pages of a range. */
 export function rangeOf(ask: Ask, key: string, options: Partial<RangeOperation>): RangeEntry[] {
   const entries: RangeEntry[] = [];
   for (let query = rangeQuery(key, options); ;) {

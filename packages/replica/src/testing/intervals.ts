@@ -13,7 +13,7 @@ import {
 import { textOf, withHistory } from './history.ts';
 import type { Call, WorldOptions } from './world.ts';
 
-/* What tests of `range` with a selection, `changes` and `compact` have in common. */
+/* Helpers for tests of `range` with a selection, `changes` and `compact`. */
 
 export const allKeys = { key: '', end: '' } as const;
 

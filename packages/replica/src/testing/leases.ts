@@ -12,7 +12,7 @@ import type { StateMachine } from '../state/state-machine.ts';
 import { answerOf } from './history.ts';
 import type { World } from './world.ts';
 
-/* What tests of keyless leases and sessions have in common. */
+/* Helpers for tests of keyless leases and sessions. */
 
 export const grant = (lease: string, ttlMs = 60_000): Operation => ({ kind: 'leaseGrant', lease, ttlMs, key: noKey });
 export const renew = (lease: string): Operation => ({ kind: 'leaseKeepAlive', lease, key: noKey });
@@ -42,7 +42,7 @@ export function lock(key: string, holder: string, action: 'acquire' | 'release' 
   return { kind: 'lock', action, key, value: utf8Encode(holder), flags: '7', session: holder };
 }
 
-/** Why a program was refused; null: it was applied. */
+/** The reason why a program was refused, or null if it was applied. */
 export function failureOf(answer: Answer): string | null {
   return answerOf(answer, 'program').failures[0]?.reason ?? null;
 }

@@ -2,16 +2,20 @@ import { regionId, type PartitionId, type RegionId, type ReplicaId } from '@sker
 import type { LinkEvents, LogBatch } from '../ports/link.ts';
 import type { LinkEndpoint, LinkHarness, linkMetricNames } from './link-harness.ts';
 
-/** One endpoint with all that it delivered, and a check that it delivers nothing from inside a call. */
+/**
+ * Wraps a link endpoint and records every event that it delivers. It also detects events delivered from inside a call
+ * to the link.
+ */
 export class End implements LinkEvents {
   endpoint: LinkEndpoint | null = null;
   readonly frames: { readonly from: RegionId; readonly frame: Uint8Array }[] = [];
   readonly batches: LogBatch[] = [];
   readonly acknowledged: { partition: PartitionId; origin: ReplicaId; last: number }[] = [];
-  /** `up region-2`, `down region-2`, … */
+  /** Connectivity events in order, such as `up region-2` and `down region-2`. */
   readonly changes: string[] = [];
+  /** The regions that the link has reported through `rememberedBy`. */
   readonly rememberers: Set<RegionId> = new Set();
-  /** What was told while a call of the link was under way. */
+  /** The events that the link delivered during a call to it, which a link must never do. */
   readonly reentered: string[] = [];
   #calling = false;
 
@@ -28,7 +32,7 @@ export class End implements LinkEvents {
     return this.endpoint;
   }
 
-  /** Does something to the link. */
+  /** Calls the link, and records any event that it delivers before the call returns. */
   call<Result>(run: (link: LinkEndpoint['link']) => Result): Result {
     this.#calling = true;
     try {
@@ -50,7 +54,7 @@ export class End implements LinkEvents {
     return value;
   }
 
-  /** True if the last news of `other` was that it is up. */
+  /** True if the latest event for the region of `other` was `regionUp`. */
   sees(other: End): boolean {
     return this.changes.findLast((change) => change.endsWith(` ${other.region}`)) === `up ${other.region}`;
   }
@@ -103,7 +107,10 @@ export class Ends {
     this.harness = harness;
   }
 
-  /** `region` and `node` by number: region-1, node n1. */
+  /**
+   * Starts an endpoint. The numbers become names such as `region-1` and `n1`. `inPlaceOf` is a crashed endpoint whose
+   * address it reuses.
+   */
   async start(region: number, node = 1, inPlaceOf?: End): Promise<End> {
     const end = new End();
     const before = inPlaceOf?.endpoint;
@@ -117,7 +124,7 @@ export class Ends {
     return end;
   }
 
-  /** Tells each where the others are that live in other regions, and waits until all see each other. */
+  /** Gives each endpoint the addresses of those in other regions, and waits until all are connected. */
   async meet(...ends: readonly End[]): Promise<void> {
     for (const end of ends) introduce(end, ...ends);
     await untilTrue('all regions see each other', () =>
@@ -126,7 +133,7 @@ export class Ends {
   }
 }
 
-/** `end` learns where `others` are; those of its own region it is not told of. */
+/** Gives `end` the addresses of `others`, except those in its own region. */
 export function introduce(end: End, ...others: readonly End[]): void {
   const regions = [...new Set(others.map(({ region }) => region))].filter((region) => region !== end.region);
   end.call((link) =>
@@ -139,7 +146,7 @@ export function introduce(end: End, ...others: readonly End[]): void {
   );
 }
 
-/** Waits for a fact; fails with `what` after `timeoutMs`. */
+/** Waits until `fact` returns true. Fails with `what` in the message after `timeoutMs`. */
 export async function untilTrue(what: string, fact: () => boolean, timeoutMs = 10_000): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   while (!fact()) {
@@ -148,12 +155,12 @@ export async function untilTrue(what: string, fact: () => boolean, timeoutMs = 1
   }
 }
 
-/** A moment in which sockets are served. */
+/** Yields to the event loop, so that it can process socket I/O. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 1));
 }
 
-/** Sends a frame until it is there: what is sent while a connection comes and goes may be lost. */
+/** Resends a frame until it arrives, because frames can be lost while a connection opens or closes. */
 export async function deliver(from: End, to: End, frame: string): Promise<void> {
   await untilTrue(`${frame} arrives`, () => {
     // Decoding large frames in every turn would keep a slow reader from catching up.
@@ -172,7 +179,7 @@ export function texts(frames: readonly Uint8Array[]): string[] {
   return frames.map((frame) => new TextDecoder().decode(frame));
 }
 
-/** `size` bytes that differ from those of another seed and at every place. */
+/** Returns `size` bytes that depend on both the seed and the offset. */
 export function patterned(size: number, seed = 1): Uint8Array {
   const bytes = new Uint8Array(size);
   for (let i = 0; i < size; i++) bytes[i] = (i * 31 + seed * 17 + (i >> 8)) & 0xff;

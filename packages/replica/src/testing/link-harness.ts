@@ -2,67 +2,68 @@ import type { RegionId } from '@skerry/base';
 import type { LinkEvents, RegionLink } from '../ports/link.ts';
 
 /**
- * What an implementation of the link port gives to `describeLink`: ends of the link over its real transport, and the
- * faults that only the transport can make. Faults that look the same above any link (a frame or a batch that comes
- * twice, late, in another order, or not) the suite makes itself, between the link and whoever listens to it.
+ * The harness that a link implementation provides to `describeLink`: endpoints on its real transport, and the faults
+ * that only that transport can produce. The suite itself injects the generic faults (duplicated, delayed, reordered or
+ * lost frames and batches) between the link and its listener.
  */
 export interface LinkHarness {
-  /** The largest frame that the link takes. Choose the link's limits small, so that tests reach them soon. */
+  /** The largest frame that the link accepts. Configure small limits, so that tests reach them quickly. */
   readonly frameBytesMax: number;
-  /** The most that `link_unsent_bytes` may show for one region. */
+  /** The highest value that `link_unsent_bytes` may reach for one region. */
   readonly unsentBytesMax: number;
-  /** Starts the part of one node. It knows no other region until it is told by `setRegions`. */
+  /** Starts one node's endpoint. It knows no other region until `setRegions` is called. */
   start(options: LinkEndpointOptions): Promise<LinkEndpoint>;
   readonly faults: LinkFaults;
-  /** Ends what is still there, brokers included. */
+  /** Stops everything that is still running, including brokers. */
   close(): Promise<void>;
 }
 
 export interface LinkEndpointOptions {
   readonly region: RegionId;
-  /** Name of the node, unique in the region. */
+  /** The node's name, unique within the region. */
   readonly node: string;
   readonly events: LinkEvents;
-  /** Takes the address of this endpoint, which has crashed; otherwise a new one. */
+  /** A crashed endpoint whose address the new one reuses. If absent, the endpoint gets a new address. */
   readonly inPlaceOf?: LinkEndpoint;
 }
 
-/** One node's part. */
+/** One node's end of the link. */
 export interface LinkEndpoint {
   readonly region: RegionId;
   readonly link: RegionLink;
-  /** For `RegionContacts.urls` of others. */
+  /** The address that other regions list in `RegionContacts.urls`. */
   readonly url: string;
-  /** Ends it as a crash of its process would: without a word, what it held in memory lost. */
+  /** Stops the endpoint as a process crash would: peers get no notice, and buffered data is lost. */
   crash(): Promise<void>;
 }
 
 export interface LinkFaults {
-  /** Brings something to `to`, by the way that frames come, that no link would send. Resolves when it has been sent. */
+  /** Sends malformed data to `to`, over the same channel as frames. Resolves once it has been sent. */
   garbage(to: LinkEndpoint): Promise<void>;
-  /** `of` reads from now on so slowly that others cannot get rid of what they send it; until the result is called. */
+  /** Makes `of` read so slowly that its senders' buffers fill up, until the returned function is called. */
   slowReader(of: LinkEndpoint): () => void;
-  /** Faults of the log. Present if the link has one. */
+  /** Faults of the link's log. Present only if the link has a log. */
   readonly log?: {
-    /** What is published is acknowledged or not, and nobody gets it; until the result is called. */
+    /**
+     * Stops the delivery of published batches until the returned function is called. They may or may not be
+     * acknowledged.
+     */
     stall(): Promise<() => Promise<void>>;
-    /** All that the log holds for `region` is gone; numbering goes on. */
+    /** Deletes all entries of the log of `region`. Its numbering continues. */
     purge(region: RegionId): Promise<void>;
-    /** The log of `region` is deleted and made anew, empty, numbering from the start. */
+    /** Deletes the log of `region` and re-creates it empty. Its numbering restarts. */
     recreate(region: RegionId): Promise<void>;
   };
 }
 
 /**
- * The names that every link uses in `metrics()`; more may be there.
+ * The metrics that every link must report in `metrics()`. A link may add others.
  *
- * | name | |
- * | --- | --- |
- * | `link_frames_sent_total` | frames given to the transport |
- * | `link_frames_received_total` | frames delivered |
- * | `link_frames_dropped_total` | frames given to `send` and not to the transport, for whatever reason |
- * | `link_malformed_total` | what came and was no frame and no batch |
- * | `link_unsent_bytes` | bytes given to the link that it holds in memory at present |
+ * - `link_frames_sent_total`: frames passed to the transport
+ * - `link_frames_received_total`: frames delivered
+ * - `link_frames_dropped_total`: frames passed to `send` that did not reach the transport, for any reason
+ * - `link_malformed_total`: received messages that were neither a frame nor a batch
+ * - `link_unsent_bytes`: bytes that the link currently buffers for sending
  */
 export const linkMetricNames = [
   'link_frames_sent_total',

@@ -123,7 +123,8 @@ export function describeLinkLog(get: () => Ends): void {
     await deliver(c, b, 'barrier');
     expect([...numbers(b, a)]).toEqual([1, 2]);
     b.call((link) => link.heal(a.region));
-    // What was missed comes by itself or by a new subscription; the replica makes one when the region is up.
+    // A link may redeliver missed entries by itself or only after a new subscription. A node subscribes again when the
+    // region is up.
     await untilTrue('healed', () => b.sees(a));
     subscribe(b, a, 3);
     await covered(b, a, [1, 4]);
@@ -160,7 +161,7 @@ export function describeLinkLog(get: () => Ends): void {
     publish(a, { first: 1, last: 5 });
     await covered(b, a, [1, 5]);
     await logFaults(ends).recreate(a.region);
-    // The replica subscribes again when it sees that nothing comes; entries published meanwhile may be lost to the log.
+    // A node subscribes again when no entries arrive. The log may lose entries that are published in the meantime.
     await untilTrue('entries come again', () => {
       publish(a, { first: 6, last: 7 });
       subscribe(b, a, 6);
@@ -210,7 +211,7 @@ async function acknowledged(end: End, last: number): Promise<void> {
   );
 }
 
-/** Waits until all these entries came, and checks that each batch is one that was published. */
+/** Waits until all these entries have arrived, and checks that every received batch has the published contents. */
 async function covered(
   end: End,
   of: End,
@@ -225,7 +226,7 @@ async function covered(
   expect(end.batches.filter((batch) => !equalBytes(batch.bytes, bytesOf(batch)))).toEqual([]);
 }
 
-/** Numbers of the entries of one log that came, in order of their first coming. */
+/** The numbers of the entries received from one log, in order of first arrival. */
 function numbers(end: End, of: End, { partition, origin }: LogName = usual): Set<number> {
   const result = new Set<number>();
   for (const batch of end.batches) {
@@ -235,7 +236,7 @@ function numbers(end: End, of: End, { partition, origin }: LogName = usual): Set
   return result;
 }
 
-/** What a batch carries, as a function of its name, so that any mix-up shows. */
+/** Derives a batch's payload from its other fields, so that any mix-up of batches is detected. */
 function bytesOf({ partition, region, origin, first, last }: Omit<LogBatch, 'bytes'>): Uint8Array {
   return new TextEncoder().encode(
     `${region}/${partition}/${origin}: ${first} to ${last} ${'x'.repeat((last - first) * 10)}`,

@@ -6,14 +6,14 @@ import { LinkedRegions, type Distortion } from './link-regions.ts';
 import type { LinkSuiteOptions } from './link-suite.ts';
 import type { Call } from './world.ts';
 
-/** One thing that goes wrong while regions exchange. */
+/** A fault that is injected while the regions replicate. */
 interface Fault {
   readonly name: string;
-  /** Begins it; what it returns ends it. */
+  /** Starts the fault, and returns a function that ends it. */
   readonly begin: (linked: LinkedRegions, harness: LinkHarness) => Promise<() => Promise<void> | void>;
-  /** Bytes of a value, for faults that need much to be sent. */
+  /** The size of each written value, for faults that need heavy traffic. */
   readonly valueBytes?: number;
-  /** The fault is one of deliveries: it lasts until enough of them were hit. */
+  /** True if the fault affects individual deliveries. It then lasts until it has affected enough of them. */
   readonly isDistortion?: boolean;
 }
 
@@ -80,8 +80,8 @@ const logFaults: readonly Fault[] = [
 ];
 
 /**
- * The second part of the suite of the link port: replicas over real links. Whatever the link does makes convergence
- * slow and never wrong. Give it a harness with the link's usual limits.
+ * The second part of the link conformance suite, which runs nodes over real links. A link fault may delay convergence,
+ * but must never corrupt data. Pass a harness with the link's default limits.
  */
 export function describeRegionsOverLink(name: string, { create, hasLog }: LinkSuiteOptions): void {
   describe(`${name}: regions converge, and every effect is applied once, when`, { timeout: 90_000 }, () => {
@@ -104,7 +104,8 @@ export function describeRegionsOverLink(name: string, { create, hasLog }: LinkSu
       if (hasLog) await linked.until('each region has a log', () => logged.size === all.length);
       const end = await begin(linked, harness);
       await writes.make(240);
-      // What goes together in one frame or batch is the link's affair: go on until enough of them were hit.
+      // The link decides how many writes share a frame or batch, so keep writing until the fault has affected enough
+      // deliveries.
       while (isDistortion === true && linked.distorted < 30) await writes.make(10);
       await end();
       await writes.make(30);
@@ -115,7 +116,7 @@ export function describeRegionsOverLink(name: string, { create, hasLog }: LinkSu
   });
 }
 
-/** Writes of all regions to the same keys, and what must come of them. */
+/** Writes to the same keys from all regions, and tracks the expected result. */
 class Writes {
   readonly #linked: LinkedRegions;
   readonly #valueBytes: number;
@@ -128,7 +129,7 @@ class Writes {
     this.#valueBytes = valueBytes;
   }
 
-  /** Makes writes, some at a time, each answered. */
+  /** Makes `count` writes, ten at a time, and waits for their responses. */
   async make(count: number): Promise<void> {
     for (let made = 0; made < count; made += 10) {
       const calls = Array.from({ length: 10 }, () => this.#next());
@@ -137,7 +138,7 @@ class Writes {
     }
   }
 
-  /** Each increment counts once, each element is there, in every region. */
+  /** Checks that every region has counted each increment once and has every element. */
   async check(): Promise<void> {
     for (const region of this.#linked.regions.keys()) {
       expect(viewOf(await this.#linked.ask(region, read('n', 'counter')))).toEqual({

@@ -8,17 +8,17 @@ import { nextTurn } from './link-ends.ts';
 import { positionsOf, stateOf } from './regions-world.ts';
 import { World, type Call } from './world.ts';
 
-/** What is done to whatever a link delivers, before the replica gets it. */
+/** The faults to inject into a link's deliveries before they reach the node. */
 export interface Distortion {
   duplicate: boolean;
-  /** All that was ever delivered comes again, from the start, every now and then. */
+  /** If true, every tenth delivery is followed by a replay of the earliest ones, up to `replayMax`. */
   replay: boolean;
-  /** This share of it is lost. */
+  /** The fraction of deliveries that are lost. */
   drop: number;
   reorder: boolean;
 }
 
-/** Deliveries kept for a replay, and those that are held to be put in another order. */
+/** How many deliveries are kept for replays, and how many are buffered before they are shuffled. */
 const replayMax = 400;
 const reorderCount = 8;
 
@@ -29,15 +29,15 @@ interface Node {
 }
 
 /**
- * Replicas of several regions over real links. Inside a region time is virtual, but it goes as fast as that of the
- * links, which is real.
+ * Runs the nodes of several regions over real links. Time within a region is virtual, but it advances with the real
+ * time that the links use.
  */
 export class LinkedRegions {
   readonly distortion: Distortion = { duplicate: false, replay: false, drop: 0, reorder: false };
-  /** How often something was done to a delivery. */
+  /** The number of faults injected into deliveries so far. */
   distorted = 0;
   readonly regions: readonly RegionId[];
-  /** Regions of which the log of the link has something. */
+  /** The regions for which the link has acknowledged a published batch. */
   readonly logged: Set<RegionId> = new Set();
   readonly #nodes: Node[] = [];
   readonly #worlds: World[] = [];
@@ -53,7 +53,7 @@ export class LinkedRegions {
     this.regions = sizes.map((_, i) => regionId(`region-${i + 1}`));
   }
 
-  /** `sizes`: nodes of each region. Resolves when each region has a leader and all are linked. */
+  /** `sizes` is the number of nodes in each region. Resolves when every region has a leader and all links are up. */
   static async start(
     harness: LinkHarness,
     { sizes, hasLog }: { sizes: readonly number[]; hasLog: boolean },
@@ -70,7 +70,7 @@ export class LinkedRegions {
         linkHasLog: hasLog,
         replicaBase: (i + 1) * 1_000,
         seed: i + 1,
-        // A link comes and goes here as fast as a test does.
+        // Short intervals, because links go up and down quickly in these tests.
         timing: { linkHeartbeatMs: 50, linkRetryMs: 200 },
         onLink: (node, { frames, batches, subscriptions }) => {
           const link = endpoints.get(node)?.link;
@@ -99,7 +99,7 @@ export class LinkedRegions {
     return linked;
   }
 
-  /** Some node of a region. */
+  /** The endpoint of the region's first node. */
   endpoint(region: RegionId): LinkEndpoint {
     const node = this.#nodes.find(({ endpoint }) => endpoint.region === region);
     if (node === undefined) throw new Error(`no region ${region}`);
@@ -114,7 +114,7 @@ export class LinkedRegions {
     this.#eachBetween(a, b, (endpoint, other) => endpoint.link.heal(other));
   }
 
-  /** A call to a node of the region with this index; the nodes take turns. */
+  /** Sends a call to the region with this index, choosing its nodes round-robin. */
   call(region: number, operation: Operation): Call {
     const world = this.#world(region);
     return world.call(world.names[this.#calls++ % world.names.length] ?? nodeId('n1'), operation, {
@@ -128,14 +128,14 @@ export class LinkedRegions {
     return call.answer as Answer;
   }
 
-  /** All nodes of all regions have applied the same entries and show the same. */
+  /** True if all nodes of all regions have applied the same entries and have the same values. */
   isConverged(): boolean {
     const distinct = (of: typeof positionsOf): number =>
       new Set(this.#nodes.map(({ world, name }) => of(world, name))).size;
     return distinct(positionsOf) === 1 && distinct(stateOf) === 1;
   }
 
-  /** Goes on until it is so. */
+  /** Runs the regions until `fact` returns true. */
   async until(what: string, fact: () => boolean, timeoutMs = 20_000): Promise<void> {
     const deadlineMs = performance.now() + timeoutMs;
     while (!fact()) {
@@ -144,7 +144,7 @@ export class LinkedRegions {
     }
   }
 
-  /** Nothing reaches the replicas any more. */
+  /** Stops delivering link events to the nodes. */
   end(): void {
     this.#ended = true;
   }
@@ -155,7 +155,10 @@ export class LinkedRegions {
     return world;
   }
 
-  /** As much virtual time as real time has passed, but not a long pause at once: that would look like a dead leader. */
+  /**
+   * Advances virtual time by the real time that has passed, but at most 20 ms, because a long jump would look like a
+   * failed leader.
+   */
   async #step(): Promise<void> {
     const nowMs = performance.now();
     const steps = Math.min(20, Math.floor(nowMs - this.#steppedMs));

@@ -6,11 +6,13 @@ import { describeLinkLog } from './link-log-suite.ts';
 
 export interface LinkSuiteOptions {
   readonly create: () => Promise<LinkHarness>;
-  /** The link has a log; `harness.faults.log` is there. */
+  /** True if the link has a log. The harness must then provide `faults.log`. */
   readonly hasLog: boolean;
 }
 
-/** The acceptance suite of the link port: every implementation passes it. `create` makes a harness with nothing started. */
+/**
+ * The conformance suite that every link implementation must pass. `create` returns a harness with no endpoints started.
+ */
 export function describeLink(name: string, { create, hasLog }: LinkSuiteOptions): void {
   describe(`${name}: the link port`, { timeout: 30_000 }, () => {
     let ends: Ends;
@@ -150,8 +152,8 @@ function describeCarrying(get: () => Ends): void {
     b.send(a, text('gone'));
     a.send(b, text('gone'));
     await deliver(a, c, 'barrier');
-    // What b sent before this is through whatever is between them, and what came to a before c's answer is read: it cannot arrive
-    // late, when a knows b again.
+    // These barriers ensure that b's earlier frame has left the transport and that a has read it. Otherwise it could
+    // arrive late, after a has added b again.
     await deliver(b, c, 'barrier');
     await deliver(c, a, 'barrier');
     introduce(a, b, c);
@@ -196,7 +198,7 @@ function describeFailing(get: () => Ends): void {
       a.send(b, text('cut'));
       b.send(a, text('cut'));
       await deliver(a, c, `${i}`);
-      // What b sent is through whatever is between them, and read by a: it cannot arrive late, when the cut is healed.
+      // These barriers ensure that a has read b's frame, so that the frame cannot arrive after the cut is healed.
       await deliver(b, c, `${i}`);
       await deliver(c, a, `${i}`);
     }
@@ -297,7 +299,7 @@ function describeFailing(get: () => Ends): void {
     expect(texts(other.framesFrom(a))).toEqual(Array.from({ length: frameCount }, (_, i) => `${i}`));
     expect(slow.frames.length).toBeLessThan(frameCount);
     expect(unsentMost).toBeGreaterThan(0);
-    // The other region has its own allowance.
+    // The limit applies per region, and a sends to two regions.
     expect(unsentMost).toBeLessThanOrEqual(2 * harness.unsentBytesMax);
     release();
     await deliver(a, slow, 'caught up');

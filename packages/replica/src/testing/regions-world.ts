@@ -7,7 +7,7 @@ import { handshakeWords } from '../turn/announcement.ts';
 import { World, type Call } from './world.ts';
 
 export interface RegionsOptions {
-  /** Nodes of each region. */
+  /** The number of nodes in each region. */
   readonly nodes?: readonly number[];
   readonly partitionCount?: number;
   /** See `ReplicaOptions`. */
@@ -15,21 +15,26 @@ export interface RegionsOptions {
   readonly seed?: number;
   readonly timing?: Partial<ReplicaTiming>;
   readonly limits?: Partial<ReplicaLimits>;
-  /** The link has a log, as with NATS; else frames only. */
+  /** If true, the link has a log, as with NATS. Otherwise it carries only frames. */
   readonly linkHasLog?: boolean;
-  /** Out of 1000 frames. */
+  /** The number of frames lost per 1,000. */
   readonly lossPerMille?: number;
   readonly duplicatesPerMille?: number;
   readonly delayMsMax?: number;
-  /** What every frame takes on top of that. */
+  /** A fixed delay for every frame, added to the random delay of up to `delayMsMax`. */
   readonly frameDelayMs?: number;
   /** The regions that start as part of a cluster that is not finalized. */
   readonly upgraded?: readonly string[];
-  /** The words of a node's handshake, asked for each connection. Default: those of this release. */
+  /**
+   * Returns the features in a node's handshake, and is called for each connection. The default is those of this
+   * release.
+   */
   readonly featuresOf?: (region: RegionId, node: NodeId) => readonly string[];
   /** See `ReplicaOptions`. */
   readonly history?: boolean;
-  /** Regions that are configured at the start; the others know of nobody. */
+  /**
+   * How many regions, counted from r1, know each other at the start. The rest know no other region. The default is all.
+   */
   readonly joined?: number;
 }
 
@@ -40,7 +45,10 @@ interface InFlight {
   readonly atMs: number;
 }
 
-/** Several regions in one process under one virtual time, with a link that a test can make as bad as it likes. */
+/**
+ * Simulates several regions (r1, r2, …) in one process and in virtual time, over a link into which a test can inject
+ * faults.
+ */
 export class RegionsWorld {
   readonly regions: readonly RegionId[];
   readonly #worlds: Map<RegionId, World> = new Map();
@@ -54,9 +62,9 @@ export class RegionsWorld {
     string,
     { readonly region: RegionId; readonly node: NodeId; readonly log: string; at: number }
   > = new Map();
-  /** Frames that it refuses are lost. */
+  /** A message filter. A frame is dropped if it returns false. */
   passes: (from: RegionId, to: RegionId, message: LinkMessage, partition: number) => boolean = () => true;
-  /** No log of the link delivers anything, and it says nothing of that (nats-server #8630). */
+  /** If true, the link's logs deliver nothing and report no error (nats-server #8630). */
   logsStall = false;
   #nowMs = 0;
 
@@ -115,7 +123,7 @@ export class RegionsWorld {
     );
   }
 
-  /** A call to the node named `n1` of a region unless another is named. */
+  /** Sends a call to a region, at node `n1` unless `options.node` is set. */
   call(
     region: string,
     operation: Operation | ControlOperation,
@@ -196,7 +204,7 @@ export class RegionsWorld {
     for (const world of this.#worlds.values()) world.step();
   }
 
-  /** All that is committed anywhere, key by key, as `list` shows it, by node. */
+  /** The keys and values of each running node, as `list` returns them. */
   states(): Map<string, string> {
     const states = new Map<string, string>();
     for (const [region, world] of this.#worlds) {
@@ -205,7 +213,7 @@ export class RegionsWorld {
     return states;
   }
 
-  /** All nodes have applied the same entries of all logs, and show the same. */
+  /** True if all running nodes have applied the same entries of all logs and have the same values. */
   isConverged(): boolean {
     const positions = new Set<string>();
     for (const world of this.#worlds.values()) {
@@ -302,6 +310,6 @@ export function stateOf(world: World, name: NodeId): string {
 
 function bytesAsArrays(_: string, value: unknown): unknown {
   if (value instanceof Uint8Array) return [...value];
-  // How far a context was compacted is no part of the value.
+  // Ignore the causal context, because equal values can differ in how far it was compacted.
   return typeof value === 'object' && value !== null && 'context' in value ? { ...value, context: null } : value;
 }

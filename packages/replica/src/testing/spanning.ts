@@ -2,11 +2,11 @@ import { partitionOf, type Answer, type Operation, type TxnOperation } from '@sk
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { World, type WorldOptions } from './world.ts';
 
-/* What tests of transactions over several partitions have in common. */
+/* Helpers for tests of cross-partition transactions. */
 
 export const partitionCount = 3;
 
-/** A key of each partition. */
+/** One key in each partition. */
 export const [k0, k1, k2] = [0, 1, 2].map((partition) => {
   for (let number = 0; ; number++) if (partitionOf(`k${number}`, partitionCount) === partition) return `k${number}`;
 }) as [string, string, string];

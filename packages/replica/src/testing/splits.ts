@@ -2,17 +2,17 @@ import { hashText, utf8Encode } from '@skerry/base';
 import type { Answer, Operation } from '@skerry/api';
 import { set, World, type WorldOptions } from './world.ts';
 
-/* What tests of splits have in common. */
+/* Helpers for tests of partition splits. */
 
 export const manyKeys: readonly string[] = Array.from({ length: 40 }, (_, i) => `k${i}`);
 
-/** A key that stays in partition 0 when that splits for the first time, and one that goes. */
+/** A key that stays in partition 0 at its first split, and a key that moves to the new partition. */
 export const [stays, goes] = [0, 1].map((half) => manyKeys.find((key) => hashText(key) % 2 === half)) as [
   string,
   string,
 ];
 
-/** A region of one partition, whose keys hold their own names. */
+/** A region with one partition, in which each of `manyKeys` has its own name as its value. */
 export function filled(options: WorldOptions = {}): World {
   const world = new World(options);
   world.awaitLeader();
@@ -24,7 +24,7 @@ export function split(world: World, count: number, at = 'n1'): Answer {
   return world.settle(world.call(at, { kind: 'splitPartitions', count }, { client: 'operator' }), 30_000);
 }
 
-/** Each node that is up has come to the end of all splits. */
+/** True if every running node has `count` partitions and has finished all splits. */
 export function isSplit(world: World, count: number): boolean {
   return world.names.every((name) => {
     if (!world.isUp(name)) return true;

@@ -9,17 +9,17 @@ import {
   type StorageWrite,
 } from '../ports/storage.ts';
 
-/** A storage under test, with the powers that the port does not give. */
+/** A storage implementation under test, with lifecycle controls that the storage interface lacks. */
 export interface StorageHarness {
   readonly storage: StorageSource & { submit(batch: readonly StorageWrite[]): Promise<void> };
-  /** Closes the storage in order and opens what it left behind. */
+  /** Closes the storage cleanly and reopens its data. */
   reopen?(): Promise<StorageHarness>;
-  /** Ends the storage without warning (what was acknowledged stays) and opens what it left behind. */
+  /** Stops the storage abruptly and reopens its data. Acknowledged batches must survive. */
   crash?(): Promise<StorageHarness>;
   close(): Promise<void>;
 }
 
-/** The acceptance suite of the storage port: every implementation passes it. `create` makes an empty storage. */
+/** The conformance suite that every storage implementation must pass. `create` returns an empty storage. */
 export function describeStorage(name: string, create: () => Promise<StorageHarness>): void {
   describe(`${name}: the storage port`, () => {
     let harness: StorageHarness;
@@ -238,7 +238,7 @@ export function describeStorage(name: string, create: () => Promise<StorageHarne
   });
 }
 
-/** Random histories of one storage against {@link MemoryStorage}'s plain cousin, a Map that is sorted for each scan. */
+/** Runs random operations on the storage, and compares it with a naive model: a `Map` that is sorted for each scan. */
 async function compareWithModel(
   get: () => StorageHarness,
   set: (harness: StorageHarness) => void,
@@ -292,7 +292,7 @@ function compareOnce(
   expect(lines(source.scan({ from, to, reverse, ...(limited ? { limit } : {}) }))).toEqual(expected);
 }
 
-/** Code points compared one by one: the dumb second opinion on the order of keys. */
+/** Compares code points one by one, as an independent reference for the order of keys. */
 function naiveCompare(a: string, b: string): number {
   const [left, right] = [[...a], [...b]];
   for (let i = 0; i < Math.min(left.length, right.length); i++) {
@@ -341,7 +341,10 @@ function nextTurn(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 0));
 }
 
-/** {@link MemoryStorage} as a harness: each submit is durable a turn later, so that pipelining shows. */
+/**
+ * A harness for {@link MemoryStorage}. Each batch becomes durable one turn after its submission, which exercises
+ * pipelining.
+ */
 export function memoryHarness(storage: MemoryStorage = new MemoryStorage()): StorageHarness {
   return {
     storage: {

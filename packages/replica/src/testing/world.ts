@@ -34,9 +34,9 @@ interface Machine {
   readonly replicaNumber: number;
   readonly storage: MemoryStorage;
   replica: Replica | null;
-  /** Batch ids handed to storage and not durable. */
+  /** The IDs of the batches that were submitted to storage and are not yet durable. */
   batches: number[];
-  /** The disk takes no more batches to completion. */
+  /** If true, the disk completes no batches. */
   hangs: boolean;
   wallOffsetMs: number;
   paused: boolean;
@@ -55,27 +55,29 @@ export interface WorldOptions {
   readonly seed?: number;
   readonly timing?: Partial<ReplicaTiming>;
   readonly limits?: Partial<ReplicaLimits>;
-  /** Nodes beyond the first `votersAtStart` start without a configuration, to be added. Default: all vote. */
+  /**
+   * Nodes after the first `votersAtStart` start without a Raft configuration and wait to be added. Default: all vote.
+   */
   readonly votersAtStart?: number;
-  /** Default: one region that knows of no other. */
+  /** The region's name. Default: `r`, with no other regions. */
   readonly region?: string;
   readonly regions?: readonly RegionContacts[];
   readonly linkHasLog?: boolean;
-  /** Distinguishes the nodes of several regions. */
+  /** Added to each node's replica ID, to keep the IDs of several regions distinct. */
   readonly replicaBase?: number;
-  /** The words of a node's handshake. Default: those of this release. */
+  /** The features in a node's handshake. Default: those of this release. */
   readonly featuresOf?: (name: NodeId) => readonly string[];
-  /** See `ReplicaOptions`; default: every node holds everything. */
+  /** See `ReplicaOptions`. Default: every node hosts every partition. */
   readonly replication?: number | null;
   readonly traitsOf?: (name: NodeId) => Pick<ReplicaOptions, 'zone' | 'weight' | 'replication'>;
   /** See `ReplicaOptions`. */
   readonly history?: boolean;
   readonly keepsPreviousVersion?: boolean;
-  /** Takes what a node wants its link to do. */
+  /** Receives the link effects of each turn. */
   readonly onLink?: (node: NodeId, effects: LinkEffects) => void;
 }
 
-/** One open call. */
+/** A client call and the responses that it has received. */
 export class Call {
   readonly handle: number;
   readonly answers: Answer[] = [];
@@ -92,16 +94,16 @@ export class Call {
 const startWallMs = 1_700_000_000_000;
 
 interface StartOptions {
-  /** As a node that waits to be taken in, whatever it was at the start. */
+  /** Starts as a joining node, even if it was one of the initial voters. */
   readonly join?: boolean;
-  /** Without the other voters from now on. */
+  /** Starts as the sole survivor, which drops all other voters. */
   readonly alone?: boolean;
-  /** It is told that its disk is a backup. */
+  /** Starts as with `--restored`, under this new writer ID. */
   readonly restoredAs?: number;
   readonly hasFrontEnd?: boolean;
 }
 
-/** A region of replicas in one process under virtual time: frames take 1 ms, a sync takes 2 ms, unless a test says otherwise. */
+/** Simulates one region in virtual time. By default, a frame takes 1 ms and a disk sync takes 2 ms. */
 export class World {
   readonly #options: WorldOptions;
   readonly #machines: Map<NodeId, Machine> = new Map();
@@ -109,11 +111,11 @@ export class World {
   readonly #cuts: Set<string> = new Set();
   readonly #calls: Map<number, Call> = new Map();
   readonly #random: SeededRandom;
-  /** Pieces of work that can wait and for which each turn has time. */
+  /** The number of deferrable work steps for which each turn has time. */
   piecesPerTurn: number = Number.POSITIVE_INFINITY;
-  /** Those who watch take page after page; else they stay at the one they have. */
+  /** If true, watchers request each next page automatically. Otherwise they stay at their current page. */
   watchersRead: boolean = true;
-  /** Messages between nodes that it refuses are lost. */
+  /** A filter for peer messages. A message is dropped if it returns false. */
   passes: (from: NodeId, to: NodeId, message: PeerMessage) => boolean = () => true;
   /** How long a frame takes. Frames keep their order as long as this does not decrease. */
   delayMs: (from: NodeId, to: NodeId) => number = () => 1;
@@ -184,7 +186,6 @@ export class World {
         urls: { peerUrl: `ws://${name}/peer`, clientUrl: `ws://${name}/client`, adminUrl: `http://${name}/admin` },
         random: this.#random.fork(),
         timing: { ...defaultTiming, ...this.#options.timing },
-        // Small runs, so that records move to their places while a test looks on.
         limits: { ...defaultLimits, ...this.#options.limits },
       },
       machine.storage,
@@ -197,12 +198,12 @@ export class World {
     }
   }
 
-  /** `one` hears that it is connected to `other`. */
+  /** Notifies `one` that it is connected to `other`. */
   #connect(one: Machine, other: Machine): void {
     one.replica?.peerUp(other.name, this.#now(one), new Set(this.#options.featuresOf?.(other.name) ?? handshakeWords));
   }
 
-  /** Kills the process; what is not durable is lost. */
+  /** Kills the node's process, which loses all writes that are not durable. */
   crash(name: string): void {
     const machine = this.#machine(name);
     machine.replica = null;
@@ -212,7 +213,7 @@ export class World {
     for (const other of this.#machines.values()) other.replica?.peerDown(machine.name, true, this.#now(other));
   }
 
-  /** What is durable on a node. */
+  /** Returns a copy of the node's durable records. */
   backup(name: string): readonly StorageRecord[] {
     return [...this.#machine(name).storage.scan({ from: '', to: '\uffff' })].map(({ key, value }) => ({
       key,
@@ -220,7 +221,7 @@ export class World {
     }));
   }
 
-  /** A crashed node's data folder is put back to what {@link backup} took. */
+  /** Replaces a crashed node's storage with the records from {@link backup}. */
   restore(name: string, records: readonly StorageRecord[]): void {
     const machine = this.#machine(name);
     const storage = new MemoryStorage();
@@ -229,7 +230,7 @@ export class World {
     this.#machines.set(machine.name, { ...machine, storage });
   }
 
-  /** A wiped disk under a new incarnation. */
+  /** Crashes the node, and gives it an empty disk and a new replica ID. */
   wipe(name: string): void {
     const machine = this.#machine(name);
     this.crash(name);
@@ -256,7 +257,7 @@ export class World {
     this.#machine(name).wallOffsetMs = offsetMs;
   }
 
-  /** So much time passes for all nodes, by both their clocks, in which nothing happens. */
+  /** Advances the wall and monotonic clocks of all nodes without running any turns. */
   skip(ms: number): void {
     this.#skippedMs += ms;
   }
@@ -280,7 +281,7 @@ export class World {
     }
   }
 
-  /** Cuts `name` off from everybody. */
+  /** Partitions `name` from all other nodes. */
   isolate(name: string): void {
     for (const other of this.names) if (other !== name) this.cut(name, other);
   }
@@ -332,7 +333,7 @@ export class World {
     return call;
   }
 
-  /** A read of a session that has seen something elsewhere. */
+  /** Sends a read for a session that has already seen the positions in `after`. */
   callAfter(
     name: string,
     operation: Operation,
@@ -345,13 +346,13 @@ export class World {
     return call;
   }
 
-  /** The asker is gone. */
+  /** Cancels a call, as if its client had disconnected. */
   cancel(name: string, call: Call): void {
     this.replica(name).cancel(call.handle);
   }
 
   clientOf(name: string): ClientId {
-    // Sessions are forgotten while time is skipped: clients are new ones then.
+    // Sessions may expire during skipped time, so each skip gives the clients new IDs.
     const birth = this.#skippedMs.toString(16).padStart(12, '0');
     return (birth +
       [...name]
@@ -375,7 +376,7 @@ export class World {
     while (this.#nowMs < end) this.step();
   }
 
-  /** The answer to a call, waited for. */
+  /** Runs until the call has a response, and returns it. */
   settle(call: Call, limitMs = 10_000): Answer {
     this.until(() => call.answer !== undefined, limitMs, 'an answer');
     return call.answer as Answer;
@@ -393,13 +394,13 @@ export class World {
     return this.leader(partition) as NodeId;
   }
 
-  /** What the link of a node tells it. */
+  /** Delivers a link event to a node, if it is running. */
   linkEvent(name: string, event: (replica: Replica, now: Now) => void): void {
     const machine = this.#machine(name);
     if (machine.replica !== null) event(machine.replica, this.#now(machine));
   }
 
-  /** One millisecond. */
+  /** Simulates one millisecond. */
   step(): void {
     this.#nowMs++;
     const due = this.#frames.filter((frame) => frame.atMs <= this.#nowMs && !this.#machine(frame.to).paused);
@@ -427,7 +428,7 @@ export class World {
     this.deliver(machine.name, effects);
   }
 
-  /** Carries out what a flush of that node came to. */
+  /** Performs the effects that a flush of the node returned. */
   deliver(name: string, effects: Effects | null): void {
     if (effects === null) return;
     const machine = this.#machine(name);
@@ -478,11 +479,11 @@ export function swap(key: string, newValue: string | null, oldValue: string | nu
   return { kind: 'swap', key, newValue: bytes(newValue), oldValue: bytes(oldValue) };
 }
 
-/** The value of an answer to a call on one key, as text. */
 export function versionIn(answer: Answer): string {
   return answer.kind === 'key' ? (answer.version ?? '') : '';
 }
 
+/** The value in a response for one key, as text. */
 export function valueOf(answer: Answer | undefined): string | null {
   if (answer?.kind !== 'key') throw new Error(`not a key answer: ${JSON.stringify(answer)}`);
   return answer.value === null ? null : utf8Decode(answer.value);

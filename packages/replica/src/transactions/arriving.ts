@@ -9,23 +9,36 @@ import type { Passing, Whereabouts } from './passing.ts';
 import type { Participant } from './spanning-calls.ts';
 import type { Slices } from '../turn/slices.ts';
 
-/** All that waits is looked at so often, for what nobody was told of: a leader that died, values that came by exchange. */
+/**
+ * The interval of a full check, which catches changes without a notification, such as a new leader or values from
+ * anti-entropy.
+ */
 const lookEveryMs = 200;
-/** The others leave it to the first partition for so long. */
+/**
+ * The other participants wait this long for the first partition to apply the transaction, before they try themselves.
+ */
 const othersAfterMs = 1_000;
-/** By then, what was deleted has come, or was never there. */
+/**
+ * After this long, a missing key counts as deleted, because the value that the transaction deleted would have arrived.
+ */
 const lateAfterMs = 10_000;
-/** Where it is not known here whether the others have their parts, they are asked soon, and then less and less often. */
+/**
+ * The retry backoff when some partitions are on other nodes, so that this node cannot see whether their parts have
+ * arrived.
+ */
 const askAgainMs = 20;
 const askAgainMsMax = 2_000;
 
+/**
+ * The latest attempt to apply a transaction. `waitMs` is its backoff, and `againMs` is the time of the next attempt.
+ */
 interface Attempt {
   readonly sequence: number;
   readonly waitMs: number;
   readonly againMs: number;
 }
 
-/** What one partition knows of a transaction of another region. */
+/** A remote transaction of which one partition holds back a part, and since when. */
 interface Waiting {
   readonly whole: Whole;
   readonly sinceMs: number;
@@ -33,14 +46,15 @@ interface Waiting {
 }
 
 /**
- * Transactions of other regions, of which partitions here have got their parts (see `Arrivals`). Whoever leads the first of them lets
- * them in once all are there, by a transaction of this region: so nobody here sees one part and not the other.
+ * Applies the cross-partition transactions of other regions atomically. Their parts arrive in separate region logs, and
+ * each partition holds back its part (see `Arrivals`). Once all parts have arrived, the leader of the first of these
+ * partitions applies them in one local transaction, so no reader sees only some of them.
  */
 export class Arriving {
   readonly #partitions: readonly Participant[];
   readonly #passing: Passing;
   readonly #places: Whereabouts;
-  /** By the partition that is led here, and by name. */
+  /** Keyed by a partition that this node leads, and then by the transaction's name. */
   readonly #waiting: Map<PartitionId, Map<string, Waiting>> = new Map();
   /** Supplies the client ID. The sequence numbers continue when it changes. */
   readonly #ids: OwnIds;
@@ -57,7 +71,7 @@ export class Arriving {
   flush(): void {
     const { schedule, now } = (this.#partitions[0] as Participant).turn;
     const { monoMs } = now;
-    // A partition stays awake while it keeps a part.
+    // A partition stays awake while it holds back a part.
     for (const id of schedule.active) {
       if (!schedule.isAwake(id)) continue;
       for (const whole of (this.#partitions[id] as Participant).state.regions.arrivals.takeNews()) this.#look(whole);
@@ -83,7 +97,7 @@ export class Arriving {
     return (this.#partitions[0] as Participant).turn.slices;
   }
 
-  /** A part has come, or is the next one now. */
+  /** Called when a part has arrived, or is no longer blocked by earlier entries. */
   #look(whole: Whole): void {
     const first = this.#partitions[this.#firstOf(whole) ?? -1];
     if (first?.isLeader === true && first.state.regions.arrivals.isKept(whole.name)) this.#try(first, whole);
@@ -114,7 +128,7 @@ export class Arriving {
     const isLate = monoMs - waiting.sinceMs > lateAfterMs;
     if (!whole.writes.every((written) => this.#mayBeHere(whole.name, written, isLate))) return;
     const { forwardRetryMs } = partition.turn.options.timing;
-    // A new attempt supersedes the one before, which needs a commit and a hop for each partition.
+    // A new attempt supersedes the previous one, so allow that one a commit and a network hop for each partition.
     const waitMsMax = Math.max(askAgainMsMax, new Set(places).size * partition.turn.roundTrips.patienceMs(0));
     const waitMs = Math.min(waitMsMax, 2 * (waiting.attempt?.waitMs ?? (isKnown ? forwardRetryMs : askAgainMs)));
     waiting.attempt = { sequence: ++this.#sequence, waitMs, againMs: monoMs + waitMs };
@@ -147,7 +161,7 @@ export class Arriving {
     this.#passing.send(home, { kind: 'txnPrepare', id: idAt(txn, home), txn, votes: [] });
   }
 
-  /** Results of those before are not kept. */
+  /** The lowest sequence number still in use. The partitions may discard the results of earlier attempts. */
   #oldest(): number {
     const sequences = [...this.#waiting.values()].flatMap((all) =>
       Array.from(all.values(), ({ attempt }) => attempt?.sequence ?? this.#sequence),
@@ -155,7 +169,10 @@ export class Arriving {
     return Math.min(this.#sequence, ...sequences);
   }
 
-  /** It lets the transaction in: the first that waits, as far as is known here. Those that exchanged states do not. */
+  /**
+   * The partition that starts the local transaction: the lowest one that may be holding back a part, as far as this
+   * node knows. A partition that received its values through anti-entropy holds back nothing.
+   */
   #firstOf(whole: Whole): PartitionId | undefined {
     const mayWait = (id: PartitionId): boolean =>
       this.#places.isAway(id) || this.#partitions[id]?.state.regions.arrivals.isKept(whole.name) === true;
@@ -176,15 +193,16 @@ function mayLackParts({ state: { header, regions }, links: { heard } }: Particip
   if (place === null || sender === undefined) return false;
   const { origin, sequence } = place;
   if (!regions.isEnded(origin, sender) && heard.isFresh(sender)) return false;
-  // A heartbeat that still names a replaced log is a late one, from disks that no longer exist.
+  // A heartbeat that still reports a replaced log is stale, because it comes from disks that no longer exist.
   const isLate = (region: RegionId): boolean =>
     heard.of(region)?.heartbeat.origin === origin && isReplaced(origin, { header, region: regions.own });
   return heard.regionsWith(origin, sequence).every((region) => regions.isOut(region) || isLate(region));
 }
 
 /**
- * A newer value of a key normally stands in for a missing part. Once that part may be lost, applications go on here from the values that
- * they see, and their writes must not reveal the other parts. No value is as new as this timestamp.
+ * Normally, a newer value of a key substitutes for a missing part. But once that part may be lost, applications in this
+ * region continue from the values that they see, and their writes must not reveal the other parts. This function
+ * therefore sets a timestamp that no value can reach.
  */
 function withAllPartsRequired({ name, writes }: Whole): Whole {
   return {

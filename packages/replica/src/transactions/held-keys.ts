@@ -4,15 +4,16 @@ import type { WaitingRead } from '../group/reads.ts';
 type Source = Pick<PartitionCore, 'state'> & { linearize(read: WaitingRead): void };
 
 interface Wait {
-  /** Transactions that may be about to change what is to be read. */
+  /** The names of the transactions that must still end, because they may write the keys being read. */
   left: readonly string[];
   readonly run: () => void;
   readonly isOpen: () => boolean;
 }
 
 /**
- * Consistent reads of keys that a transaction over several partitions holds for writing. It may be decided already, and its caller
- * answered, while this partition has not heard of that; so the read waits until it has ended here.
+ * Delays consistent reads of keys that a cross-partition transaction has locked for writing. The transaction may
+ * already be committed and acknowledged before this partition learns of the decision, so a read waits until the
+ * transaction has ended in this partition.
  */
 export class HeldKeys {
   readonly #partition: Source;
@@ -22,7 +23,10 @@ export class HeldKeys {
     this.#partition = partition;
   }
 
-  /** Runs a consistent read of some keys: once this node has applied what is committed now, and no transaction holds them. */
+  /**
+   * Runs a consistent read of the keys that `isMeant` selects, once this node has applied everything committed so far
+   * and no transaction locks them.
+   */
   whenReadable(isMeant: (key: string) => boolean, wait: Omit<Wait, 'left'>): void {
     this.#partition.linearize({ isOpen: wait.isOpen, serve: () => this.#whenFree(isMeant, wait) });
   }
@@ -35,7 +39,7 @@ export class HeldKeys {
     else this.#waits.push({ left, run, isOpen });
   }
 
-  /** The state has gone on. */
+  /** Runs the reads whose transactions have all ended. Called after the partition has applied entries. */
   applied(): void {
     if (this.#waits.length === 0) return;
     const { prepared } = this.#partition.state.spanning;

@@ -5,35 +5,37 @@ import { commandBytes, type Command } from '../state/command.ts';
 import { idAt, participantsOf } from '../state/transactions/spanning-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 
-/** Where the partitions are that are not here. */
+/** Locates and reads the partitions that this node does not host. */
 export interface Whereabouts {
+  /** True if other nodes serve the partition instead of this one. */
   isAway(partition: PartitionId): boolean;
-  /** As far as is known here. */
+  /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null;
-  /** Reads a key of such a partition consistently. Whoever reads here afterwards sees no less. */
+  /** Reads a key of such a partition consistently. Later reads through this node see at least that state. */
   look(key: string, asking: Asking): void;
 }
 
-/** What the leader of one partition has said of its transactions. */
+/** The retransmission state of one partition's leader. */
 interface Said {
-  /** By what it was about: when. */
+  /** When each message was last sent, by its topic. */
   atMs: Map<string, number>;
-  /** The changes that it has seen, see `Spanning`. */
+  /** The value of `Spanning.changes` at the last pass. */
   changes: number;
-  /** When to say something again. */
+  /** When to check for retransmissions again. */
   dueMs: number;
 }
 
 /**
- * Transactions over several partitions have no coordinator. Whoever leads a partition that holds something for one passes it on to the
- * next, and says so again until it has ended there. What has to be said stands in the state, so the next leader goes on where this one
- * was; and whoever hears it twice does nothing the second time.
+ * Sends the two-phase commit messages between partitions. There is no separate coordinator: the leader of each prepared
+ * partition forwards the transaction to the next participant, and retransmits until the transaction has ended in its
+ * own partition. The messages derive from replicated state, so a new leader resumes them, and duplicates have no
+ * effect.
  */
 export class Passing {
   readonly #partitions: readonly PartitionCore[];
   readonly #places: Whereabouts;
   readonly #said: Said[] = [];
-  /** Partitions led by this node that were told something. */
+  /** The partitions that this node leads and that have received a command since the last flush. */
   #told: Set<PartitionCore> = new Set();
 
   constructor(partitions: readonly PartitionCore[], places: Whereabouts) {
@@ -42,8 +44,9 @@ export class Passing {
   }
 
   /**
-   * Hands a command to the leader of that partition. Without a connection to a leader it goes to all connected peers, of which those
-   * that follow one relay it (see `Proposals.receive`). False: it was not sent. It may be lost all the same.
+   * Sends a command to the partition's leader. Without a connection to a leader, it goes to all connected peers, and
+   * those that follow a leader relay it (see `Proposals.receive`). Returns false if it was not sent. A command that was
+   * sent can still be lost.
    */
   send(to: PartitionId, command: Command): boolean {
     const partition = this.#partitions[to];
@@ -60,7 +63,7 @@ export class Passing {
     return leader !== null || turn.connected.size > 0;
   }
 
-  /** False: what is sent to that partition now would hardly get into its log. */
+  /** False if a command sent to the partition at this time is unlikely to reach its log. */
   canReach(to: PartitionId): boolean {
     const partition = this.#partitions[to];
     if (partition === undefined) return false;
@@ -75,13 +78,15 @@ export class Passing {
     return partition.isLeader || (leader !== null && partition.turn.connected.has(leader)) ? leader : null;
   }
 
-  /** What this partition knows to have ended, its home may forget. */
+  /**
+   * Confirms each transaction that has ended in this partition to its home partition, which may then drop the decision.
+   */
   applied({ id, isLeader }: PartitionCore, { ended }: AppliedBatch): void {
     if (ended.length === 0 || !isLeader) return;
     for (const name of ended) this.send(name.home, { kind: 'txnEnded', id: idAt(name, id), name, partition: id });
   }
 
-  /** Says what is to be said. Answers the partitions that have something new to propose because of that. */
+  /** Sends the messages that are due. Returns the local partitions that have new commands to propose as a result. */
   flush(): Iterable<PartitionCore> {
     const { schedule } = (this.#partitions[0] as PartitionCore).turn;
     for (const id of schedule.active) if (schedule.isAwake(id)) this.#pass(this.#partitions[id] as PartitionCore);
@@ -104,7 +109,8 @@ export class Passing {
     const againMs = options.timing.forwardRetryMs;
     const atMs: Said['atMs'] = new Map();
     const say = (topic: string, to: PartitionId, run: (isAgain: boolean) => boolean): void => {
-      // What was relayed during an election is lost, so it is due again as soon as there is a leader.
+      // A message that was relayed during an election is lost, so a separate topic makes it due again as soon as there
+      // is a leader.
       const what = this.#connectedLeader(to) === null ? `${topic} relayed` : topic;
       const last = before.get(what);
       const isDue = last === undefined || now.monoMs - last >= againMs;
@@ -115,7 +121,8 @@ export class Passing {
       const participants = participantsOf(txn);
       const next = participants.find((one) => votes.every((vote) => vote.partition !== one));
       say(`prepared ${text}`, next ?? txn.home, (isAgain) => {
-        // That takes long. Perhaps it was given up, and some participant does not take it any more.
+        // On a retransmission, also query the home partition. The transaction may have been aborted, so that some
+        // participant ignores it.
         if (isAgain && txn.plan === 0) this.send(txn.home, { kind: 'txnAsk', id: txn.id, holders: participants });
         else if (isAgain) this.send(txn.home, { kind: 'txnAskOf', name: txn, holders: participants });
         if (next === undefined) return this.send(txn.home, { kind: 'txnDecide', id: txn.id, txn, votes });

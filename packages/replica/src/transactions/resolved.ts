@@ -9,20 +9,21 @@ import { OnBehalf } from '../writes/on-behalf.ts';
 
 const againMs = 50;
 
-/** One partition as a consistent read needs it. */
+/** The parts of a partition that a consistent read needs. */
 export interface ReadParticipant extends Participant {
   readonly heldKeys: HeldKeys;
   linearize(read: WaitingRead): void;
 }
 
-/** Keys of one partition that are not known to show what was written. */
+/** The keys of one partition in which the transaction's writes may not be visible yet. */
 interface Part {
   readonly id: PartitionId;
   readonly keys: ReadonlySet<string>;
-  /** Where they are being read. */
+  /** Whether the keys are being read on this node or on another one. */
   way: 'here' | 'elsewhere';
 }
 
+/** A result that is withheld until all of `parts` have been read. */
 interface Late {
   readonly asker: Asker;
   readonly end: WriteEnd;
@@ -30,8 +31,9 @@ interface Late {
 }
 
 /**
- * `resolve` asks the home of a transaction, which knows its result before the other partitions have written their part. So this node
- * reads its keys there, as a consistent read does, and tells the result after that: whoever reads here then sees all of it.
+ * Resolves the ticket of a write. The home partition knows a transaction's result before the other partitions have
+ * applied their writes. This node therefore first reads the transaction's keys consistently in those partitions, and
+ * only then reports the result, so that later reads through this node see all of the writes.
  */
 export class Resolved {
   readonly #partitions: readonly ReadParticipant[];
@@ -47,7 +49,10 @@ export class Resolved {
     (this.#partitions[home] as ReadParticipant).writes.resolve(id, this.before(asker, home, timeoutMs), timeoutMs);
   }
 
-  /** Is told what the home knows, and tells `asker` once that is shown here. */
+  /**
+   * Wraps `asker`. The wrapper takes the home partition's result, and passes it on once the writes are visible through
+   * this node.
+   */
   before(asker: Asker, home: PartitionId, timeoutMs: number | null): Asker {
     const { turn } = this.#partitions[home] as ReadParticipant;
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs + turn.options.timing.fenceGraceMs;
@@ -57,7 +62,7 @@ export class Resolved {
     );
   }
 
-  /** Partitions may have moved away while they were read here. */
+  /** Restarts local reads on other nodes if their partition has moved off this node. */
   flush(): void {
     if (this.#late.length === 0) return;
     this.#late = this.#late.filter(({ asker }) => asker.open);

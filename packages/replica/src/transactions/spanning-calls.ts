@@ -15,7 +15,7 @@ import { tell, type Asker, type WriteEnd } from '../writes/waiting-writes.ts';
 import type { Writes } from '../writes/writes.ts';
 import type { Passing, Whereabouts } from './passing.ts';
 
-/** One partition as a transaction needs it. */
+/** The parts of a partition that a transaction needs. */
 export interface Participant extends OfflineCore {
   readonly writes: Writes;
   readonly links: { readonly heard: Heard };
@@ -25,37 +25,40 @@ interface Submission {
   readonly retry: boolean;
   readonly timeoutMs: number | null;
   readonly asker: Asker;
-  /** The asker sees to it himself that the result is shown here. */
+  /** If true, the result is reported immediately, because `asker` itself waits until the writes are visible. */
   readonly tellsAtOnce: boolean;
 }
 
 interface Call {
   readonly txn: SpanningTxn;
   readonly asker: Asker;
-  /** Asks the log of its home. */
+  /** Receives the result from the home partition's log. */
   readonly ofHome: Asker;
   readonly home: Participant;
-  /** null: blocking. */
+  /** Null for a blocking call. */
   readonly deadlineMs: number | null;
-  /** Partitions in which writes without a quorum that this node holds are promoted first. */
+  /** The partitions in which this node's pending writes to the transaction's keys must be promoted first. */
   readonly gated: Set<PartitionId>;
-  /** Some log may have it. */
+  /** True once the transaction may be in some partition's log. */
   begun: boolean;
-  /** When the first participant was told last. */
+  /** When the transaction was last sent to the first participant. */
   toldMs: number;
 }
 
-/** A result that is told as soon as this node shows what it says. */
+/** A result that is withheld until its writes are visible through this node. */
 interface Late {
   readonly call: Call;
   readonly end: Extract<WriteEnd, { kind: 'txn' }>;
-  /** Partitions elsewhere of which this node asked, or has heard, how far they have got. */
+  /** The state of the confirming read for each partition on other nodes: sent (`asked`) or completed (`heard`). */
   readonly looked: Map<PartitionId, 'asked' | 'heard'>;
 }
 
-/** Other regions will show what it writes, once they have all of it. */
+/**
+ * True if other regions exist and the transaction may write to several partitions, so that those regions must apply it
+ * atomically.
+ */
 export function isAbroad(txn: SpanningTxn, partitions: readonly Participant[]): boolean {
-  // Those of the configuration may not have got into every partition yet.
+  // Check the options too, because the configured regions may not be recorded in every partition yet.
   const isAlone = ({ state, turn }: Participant): boolean =>
     state.header.regions.size === 0 && turn.options.regions.every(({ region }) => region === turn.options.region);
   if (partitions.every(isAlone)) return false;
@@ -63,9 +66,10 @@ export function isAbroad(txn: SpanningTxn, partitions: readonly Participant[]): 
 }
 
 /**
- * Transactions over several partitions that clients wait for at this node, which has their home. It tells the first participant; the
- * others hear of it from each other. The result comes with the log of its home, and is told once this node shows all of it: like any
- * other write, it is answered when its node has applied it.
+ * The open client calls for cross-partition transactions whose home partition this node hosts. The node sends a
+ * transaction to its first participant, and each participant forwards it to the next. The result arrives through the
+ * home partition's log. As with any other write, the client gets it only when all of its writes are visible through
+ * this node.
  */
 export class SpanningCalls {
   readonly #partitions: readonly Participant[];
@@ -73,7 +77,7 @@ export class SpanningCalls {
   readonly #places: Whereabouts;
   #calls: Call[] = [];
   #late: Late[] = [];
-  /** When a home was told last what other regions need. */
+  /** When `txnAbroad` was last sent to each home partition. */
   readonly #agreedMs: Map<PartitionId, number> = new Map();
 
   constructor(partitions: readonly Participant[], passing: Passing, places: Whereabouts) {
@@ -97,7 +101,7 @@ export class SpanningCalls {
       toldMs: Number.NEGATIVE_INFINITY,
     };
     this.#calls.push(call);
-    // Another node may have put it in a log.
+    // Another node may already have put the transaction into a log.
     if (retry) this.#begin(call);
     for (const id of [...call.gated]) {
       const { pending, gates } = this.#partitions[id] as Participant;
@@ -114,7 +118,7 @@ export class SpanningCalls {
     });
   }
 
-  /** Begins those that can, and repeats what may be lost. */
+  /** Starts the transactions that are ready, and retransmits those that may have been lost. */
   flush(): void {
     if (this.#calls.length === 0) return;
     this.#calls = this.#calls.filter(({ asker, ofHome }) => {
@@ -126,7 +130,7 @@ export class SpanningCalls {
       if (now.monoMs - call.toldMs < options.timing.forwardRetryMs || this.#isGated(call)) continue;
       if (!participantsOf(call.txn).every((id) => this.#passing.canReach(id)) || !this.#isAgreed(call)) continue;
       if (!call.begun) this.#begin(call);
-      // A result that is known already was the answer.
+      // The result was already known, and `#begin` has delivered it.
       if (!call.ofHome.open) continue;
       call.toldMs = now.monoMs;
       const [first] = participantsOf(call.txn);
@@ -135,7 +139,10 @@ export class SpanningCalls {
     }
   }
 
-  /** Its home has to know what other regions need before it decides; once it does, it does for ever. */
+  /**
+   * True if the home partition has the feature for atomic replication to other regions, or does not need it. Otherwise
+   * requests the feature, which the home needs before it decides and then keeps permanently.
+   */
   #isAgreed({ txn, home }: Call): boolean {
     if (home.state.header.features.has(abroadFeature) || !isAbroad(txn, this.#partitions)) return true;
     const { now, options } = home.turn;
@@ -146,7 +153,9 @@ export class SpanningCalls {
     return false;
   }
 
-  /** After the partitions have done their work of a turn: tells results that are shown here now. */
+  /**
+   * Reports the withheld results that have become visible. Called after the partitions have done their work of a turn.
+   */
   tellLate(): void {
     if (this.#late.length === 0) return;
     this.#late = this.#late.filter((late) => {
@@ -167,12 +176,14 @@ export class SpanningCalls {
       turn.at(deadlineMs + turn.options.timing.fenceGraceMs, () => tell(asker, { kind: 'undecided' }));
   }
 
-  /** All partitions have written their part, or had their keys read, as far as whoever asks here is shown. */
+  /**
+   * True if, for readers at this node, every participant has applied its part, or has prepared a part that only reads.
+   */
   #isShown(late: Late): boolean {
     const { txn } = late.call;
     const branch = late.end.succeeded ? 'then' : 'otherwise';
     const others = participantsOf(txn).filter((id) => id !== txn.home);
-    // Those that are elsewhere are all asked at once.
+    // `filter` does not stop early, so the reads of all partitions on other nodes start concurrently.
     const isAllHeard = others.filter((id) => this.#places.isAway(id) && !this.#isHeard(late, id)).length === 0;
     return others.every((id) => {
       if (this.#places.isAway(id)) return isAllHeard;
@@ -200,13 +211,16 @@ export class SpanningCalls {
     return looked.get(id) === 'heard';
   }
 
-  /** What this node held of a partition that went away is handed on, and nobody here hears of its promotion. */
+  /**
+   * Ignores partitions that have moved off this node. Their pending writes were handed off, so this node does not see
+   * the promotion.
+   */
   #isGated({ gated }: Call): boolean {
     for (const id of gated) if (!this.#places.isAway(id)) return true;
     return false;
   }
 
-  /** From now on, only the log of its home can tell what becomes of it. */
+  /** Starts waiting for the result. From here on, only the home partition's log can determine the outcome. */
   #begin(call: Call): void {
     const { txn, ofHome, home, deadlineMs } = call;
     call.begun = true;

@@ -11,7 +11,10 @@ import { Passing, type Whereabouts } from './passing.ts';
 import { Resolved, type ReadParticipant } from './resolved.ts';
 import { SpanningCalls } from './spanning-calls.ts';
 
-/** One node's part in transactions over several partitions. */
+/**
+ * The entry point for a node's work on cross-partition transactions: client calls, tickets, two-phase commit messages,
+ * and transactions from other regions.
+ */
 export class Transactions {
   readonly #partitions: readonly ReadParticipant[];
   readonly #passing: Passing;
@@ -27,12 +30,15 @@ export class Transactions {
     this.#arriving = new Arriving(partitions, this.#passing, places);
   }
 
-  /** Blocks until it is known what became of the write `id`, and shown here. `home`: where its client counts it. */
+  /**
+   * Reports the outcome of the write `id` once it is known and visible through this node. `home` is the partition under
+   * which the client numbered the write.
+   */
   resolve(id: CommandId, home: PartitionId, asker: Asker, timeoutMs: number | null): void {
     this.#resolved.resolve(id, home, asker, timeoutMs);
   }
 
-  /** False: it is no transaction over several partitions. */
+  /** Returns false, and does nothing, if the operation is not a cross-partition transaction. */
   submit(
     operation: WriteOperation,
     { id, timeoutMs, asker }: { readonly id: WriteId; readonly timeoutMs: number | null; readonly asker: Asker },
@@ -40,7 +46,8 @@ export class Transactions {
     const txn = this.#spanning(operation, id);
     if (txn === null) return false;
     if (id.retry && this.#partitions[0]?.turn.slices.isSplit === true) {
-      // It may have been decided before a split, with other participants: those of now would never hear of it.
+      // The first attempt may have been decided before a split, with different participants. The current ones would
+      // never learn of it.
       const shown = this.#resolved.before(asker, txn.home, timeoutMs);
       this.#calls.submit(txn, { retry: true, timeoutMs, asker: shown, tellsAtOnce: true });
     } else this.#calls.submit(txn, { retry: id.retry, timeoutMs, asker, tellsAtOnce: false });
@@ -51,20 +58,23 @@ export class Transactions {
     this.#passing.applied(partition, batch);
   }
 
-  /** Before the partitions do their work of a turn. */
+  /** Called in each turn before the partitions do their work. */
   begin(): void {
     this.#resolved.flush();
     this.#calls.flush();
     this.#arriving.flush();
   }
 
-  /** After it. Answers those that have more to do because of it. */
+  /**
+   * Called in each turn after the partitions have done their work. Returns the partitions that have new commands to
+   * propose.
+   */
   passOn(): Iterable<PartitionCore> {
     this.#calls.tellLate();
     return this.#passing.flush();
   }
 
-  /** The transaction if its keys lie in several partitions. */
+  /** Builds the cross-partition transaction, or returns null if the operation does not span several partitions. */
   #spanning(operation: ClientRequest['operation'], id: WriteId): SpanningTxn | null {
     if (operation.kind !== 'txn') return null;
     const { compares, then, otherwise } = operation;

@@ -20,7 +20,10 @@ export function addressProblem(field: keyof Addresses, url: string, owner: strin
   return `${JSON.stringify(url)} is not a valid ${name} address for ${owner}: use ${example}`;
 }
 
-/** Version 0.2 commits addresses without validation. An invalid one counts as unknown until its node announces another. */
+/**
+ * Version 0.2 commits addresses without validation. An invalid address counts as unknown until its node announces
+ * another.
+ */
 export function usableAddresses(member: Addresses): Addresses {
   const usable = (field: keyof Addresses): string => (forms[field].isValid(member[field]) ? member[field] : '');
   return { peerUrl: usable('peerUrl'), clientUrl: usable('clientUrl'), adminUrl: usable('adminUrl') };

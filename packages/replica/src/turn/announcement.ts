@@ -16,11 +16,14 @@ export type Lineage = 'new' | 'upgraded';
 
 export interface MemberRelease {
   readonly node: NodeId;
-  /** Null: the member is unreachable. */
+  /** Null if the member is unreachable. */
   readonly release: Release | null;
 }
 
-/** What a node tells its peers, and a leader tells other regions, about versions. Only nodes of 0.4 or later get it. */
+/**
+ * The version information that a node sends to its peers, and a leader to other regions. Only nodes of 0.4 or later
+ * receive it.
+ */
 export interface Announcement {
   readonly clusterVersion?: ClusterVersion | undefined;
   /** Absent while it is unknown. */
@@ -30,7 +33,10 @@ export interface Announcement {
   readonly members?: readonly MemberRelease[] | undefined;
   /** The other regions that are not evicted. */
   readonly regions?: readonly RegionId[] | undefined;
-  /** From a node to the leader of partition 0: this unknown region remembers an earlier incarnation of their region. */
+  /**
+   * Sent by a node to the leader of partition 0. Names an unknown region that remembers an earlier incarnation of their
+   * region.
+   */
   readonly rememberedBy?: RegionId | undefined;
 }
 
@@ -46,10 +52,10 @@ export const announcementLayout: Field<Announcement> = tagged<Announcement>({
 /** A handshake lists feature names, and fields of the form `name=value`. Every release skips those that it does not know. */
 export const releaseField: string = `release=${releaseText(currentRelease)}`;
 
-/** What every node of this release announces in a handshake. */
+/** The features and fields that every node of this release announces in a handshake. */
 export const handshakeWords: readonly string[] = [...features, releaseField];
 
-/** The release of a peer, by its handshake. */
+/** Derives a peer's release from its handshake. */
 export function releaseOf(words: ReadonlySet<string>): Release {
   for (const word of words) {
     const minor = /^release=0\.(\d{1,4})$/.exec(word)?.[1];

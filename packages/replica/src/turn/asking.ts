@@ -1,17 +1,17 @@
 import type { Answer } from '@skerry/api';
 import type { Turn } from './turn.ts';
 
-/** A client's open request, as the part that works on it sees it. */
+/** A handle through which a component responds to a client's open request. */
 export interface Asking {
-  /** False once it was answered or the asker is gone: nothing need be kept for it. */
+  /** False once the request has a response or was canceled. Any state kept for it can then be dropped. */
   readonly isOpen: () => boolean;
-  /** Takes effect the first time, if the request is open. */
+  /** Sends the response. Has no effect if the request is no longer open. */
   readonly answer: (answer: Answer) => void;
 }
 
 /**
- * The number of the first question that a node asks another one: above those of its earlier lives, to which an answer may still
- * be under way, unless its wall clock was set back across the restart (the fault is that of etcd #20418).
+ * The number of the first request that this node sends to a peer. It exceeds the numbers used before a restart, whose
+ * responses may still be in flight (etcd #20418), unless the wall clock was set back across the restart.
  */
 export function firstAsk({ clocks }: Turn): number {
   return Math.max(0, Math.floor(clocks.wallMs())) * 1_000 + 1;

@@ -1,48 +1,48 @@
-/** When what is ready to go waits for more to join it. */
+/** A policy for how long ready work waits so that more can join its batch. */
 export interface Batching {
-  /** It waits at most so long after the last batch. */
+  /** The longest wait, measured from the previous batch. */
   readonly waitMsMax: number;
-  /** As much as this does not wait. Absent: no amount is enough. */
+  /** A batch that reaches this count or `bytesMax` is sent immediately. Absent means no limit. */
   readonly countMax?: number;
   readonly bytesMax?: number;
-  /** While fewer calls than this are open at once, none waits. Absent: how many are open does not matter. */
+  /** Nothing waits while fewer calls than this are open. If absent, there is no minimum. */
   readonly openMin?: number;
 }
 
 /**
- * Every place where a replica holds work back to make batches, after Nagle (RFC 896). A batch costs turns, messages or syncs whatever is
- * in it; but what comes after a pause goes at once.
+ * The policies of all places where a node delays work to form batches, following Nagle's algorithm (RFC 896). Each
+ * batch has a fixed cost in turns, messages or syncs. Work that arrives after an idle period is sent immediately.
  */
 export const batchings: Readonly<Record<'forward' | 'promotions' | 'entry' | 'toRegion' | 'fromRegion', Batching>> = {
-  /** Consistent writes, from a follower to the leader, while others are not answered. */
+  /** Consistent writes from a follower to the leader, while earlier ones await their results. */
   forward: { waitMsMax: 5, openMin: 8 },
-  /** Pending writes, from their node to the leader, while others are not settled. */
+  /** Pending writes from their node to the leader, while earlier ones await promotion. */
   promotions: { waitMsMax: 25, countMax: 1_024, bytesMax: 512 * 1_024 },
-  /** Commands, into one entry of the leader's log. */
+  /** Commands that the leader combines into one log entry. */
   entry: { waitMsMax: 10, countMax: 256, openMin: 16 },
-  /** Entries of a region log, into one frame. */
+  /** Region-log entries that are combined into one frame. */
   toRegion: { waitMsMax: 5, countMax: 64 },
-  /** Entries that other regions sent, into one command. */
+  /** Entries from other regions that are combined into one command. */
   fromRegion: { waitMsMax: 5, countMax: 64 },
 };
 
 /**
- * Callers that wait for their answers before they ask again send no more than they did before: once this share of all that is open is
- * there, waiting would only cost time.
+ * A batch is sent once it has this fraction of the open calls. Clients that await each response before their next call
+ * cannot add much more, so waiting would only add latency.
  */
 const enoughOfOpen = 0.75;
 
-/** What is ready to go. */
+/** The work that is ready to be sent. */
 export interface Ready {
   readonly count?: number;
   readonly bytes?: number;
-  /** Calls that are open at once, ready or under way. */
+  /** The number of open calls, whether ready or in flight. */
   readonly open?: number;
-  /** Waiting is worth no more than this at the moment. */
+  /** Lowers `waitMsMax` for this decision. */
   readonly waitMs?: number;
 }
 
-/** Says whether a batch goes now. It holds nothing itself, and who owns it asks again in a later turn. */
+/** Decides whether a batch should wait. It buffers nothing itself, so its owner must check again in a later turn. */
 export class Batcher {
   readonly #batching: Required<Batching>;
   #sentMs = Number.NEGATIVE_INFINITY;

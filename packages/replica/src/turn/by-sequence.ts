@@ -5,10 +5,10 @@ interface Id {
   readonly sequence: number;
 }
 
-/** A map by (client, sequence): two look-ups, of which neither makes a key of both. */
+/** A map keyed by client and sequence number. It uses two lookups, to avoid allocating a combined key. */
 export class BySequence<T extends object | number | true> {
   readonly #clients: Map<ClientId, NumberTable<T>> = new Map();
-  /** The table of a client that was forgotten, kept as large as it was for the next one. */
+  /** The empty table of the last removed client, which the next client reuses with its capacity. */
   #spare: NumberTable<T> | null = null;
   #size = 0;
 
@@ -44,7 +44,7 @@ export class BySequence<T extends object | number | true> {
     this.#size = 0;
   }
 
-  /** By client, in order of sequence. */
+  /** Yields the values client by client, in order of sequence number. */
   *values(): Generator<T, void, undefined> {
     for (const sequences of this.#clients.values()) {
       for (const [, value] of sequences.entries().sort(([a], [b]) => a - b)) yield value;

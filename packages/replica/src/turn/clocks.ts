@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { Now } from './replica-api.ts';
 
-/** What of a turn the clocks look at. */
+/** The parts of `Turn` that `Clocks` uses. */
 export interface ClockTurn {
   readonly options: { readonly timing: { readonly maxClockSkewMs: number } };
   readonly now: Now;
@@ -14,45 +14,48 @@ type ClockMessage =
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number };
 
 interface Sample {
-  /** The peer's wall clock less this node's monotonic one. */
+  /** The peer's wall clock minus this node's monotonic clock. */
   readonly wallLessMonoMs: number;
   readonly roundTripMs: number;
   readonly atMs: number;
 }
 
 const askEveryMs = 1_000;
-/** A better measurement is preferred for this long, a peer's clock is counted in for the other. */
+/** A sample with a shorter round trip is preferred for `bestForMs`. Any sample expires after `forgetAfterMs`. */
 const bestForMs = 10_000;
 const forgetAfterMs = 3_600_000;
 
 /**
- * Measures the wall clocks of the region's other nodes (Cristian 1989: half the round trip). A node whose own clock is off
- * from the middle one of at least three by more than `maxClockSkewMs` reads the middle one for its stamps, so that
- * neither a leader's nor an accepting node's broken clock writes the future.
+ * Estimates the wall clocks of the region's other nodes, assuming a delay of half the round trip (Cristian 1989). If a
+ * node's clock differs from the median of at least three clocks by more than `maxClockSkewMs`, the node takes its
+ * timestamps from the median. A faulty clock on a leader or an accepting node therefore cannot produce timestamps in
+ * the future.
  */
 export class Clocks {
   readonly #turn: ClockTurn;
   readonly #samples: Map<NodeId, Sample> = new Map();
   #askedMs = Number.NEGATIVE_INFINITY;
-  /** The middle clock at a reading; null: samples have changed since. */
+  /**
+   * The cached median for one clock reading, as an offset from the monotonic clock. Null if the samples have changed.
+   */
   #known: { readonly now: Now; readonly middleMs: number } | null = null;
 
   constructor(turn: ClockTurn) {
     this.#turn = turn;
   }
 
-  /** Own wall clock less the middle one of those known, milliseconds; 0 if fewer than three are known. */
+  /** This node's wall clock minus the median, or 0 if fewer than three clocks are known. */
   offsetMs(): number {
     const { now } = this.#turn;
     return now.wallMs - now.monoMs - this.#middle();
   }
 
-  /** The own clock is off by more than clocks may differ. */
+  /** True if this node's clock differs from the median by more than `maxClockSkewMs`. */
   get isSkewed(): boolean {
     return Math.abs(this.offsetMs()) > this.#turn.options.timing.maxClockSkewMs;
   }
 
-  /** What stamps are made from. */
+  /** The wall-clock time to use for timestamps. */
   wallMs(): number {
     const { now } = this.#turn;
     return this.isSkewed ? now.monoMs + this.#middle() : now.wallMs;
@@ -74,19 +77,20 @@ export class Clocks {
   told(from: NodeId, { sentMs, wallMs }: { readonly sentMs: number; readonly wallMs: number }): void {
     const { monoMs } = this.#turn.now;
     const roundTripMs = monoMs - sentMs;
-    // An answer from before a restart of this process, or from one that guesses.
+    // Ignore a response to a request from before this process restarted, or one with an invented `sentMs`.
     if (roundTripMs < 0 || roundTripMs > bestForMs) return;
     const sample = { wallLessMonoMs: wallMs + roundTripMs / 2 - monoMs, roundTripMs, atMs: monoMs };
     const known = this.#samples.get(from);
     const moved = known === undefined ? 0 : Math.abs(known.wallLessMonoMs - sample.wallLessMonoMs);
-    // A slow answer says less than an earlier fast one, unless the clock has plainly moved.
+    // A slow response is less precise than an earlier fast one, so use it only if that one is old or the clock has
+    // clearly moved.
     const isBetter =
       known === undefined || roundTripMs <= known.roundTripMs || monoMs - known.atMs > bestForMs || moved > roundTripMs;
     if (isBetter) this.#samples.set(from, sample);
     this.#known = null;
   }
 
-  /** Once per reading of the clocks: all writes of a turn share it. */
+  /** Computes the median once per clock reading, so that all writes of a turn share it. */
   #middle(): number {
     const { now } = this.#turn;
     if (this.#known?.now !== now) this.#known = { now, middleMs: this.#middleAt(now) };
@@ -101,7 +105,7 @@ export class Clocks {
     if (all.length < 3) return own;
     const low = all[Math.ceil(all.length / 2) - 1] as number;
     const high = all[Math.floor(all.length / 2)] as number;
-    // Of an even number, the one that is nearer to the own clock.
+    // With an even number of clocks, choose the middle value that is closer to this node's clock.
     return Math.abs(low - own) <= Math.abs(high - own) ? low : high;
   }
 }

@@ -20,7 +20,7 @@ const firstEpochEnd = 2 ** 40;
  * the epoch that issued it (I16). The founders or the recovering node start an epoch, and all members adopt the highest one.
  */
 export class Epoch {
-  /** 0: unknown so far, or an earlier release created the region and it was never recovered. */
+  /** 0 if the epoch is not known yet, or if an earlier release created the region and it was never recovered. */
   value: number;
   readonly #turn: EpochHost;
   #members: readonly { readonly node: NodeId }[] = [];
@@ -33,12 +33,15 @@ export class Epoch {
     if (isSoleVoter === true || isNewRegion === true || restoredAs !== undefined) this.begin();
   }
 
-  /** This node has applied the region's first entry, which names its log. All founders derive the same epoch from that name. */
+  /**
+   * Called when this node applies the region's first entry, which sets the origin of its log. All founders derive the
+   * same epoch from that origin.
+   */
   founded(origin: ReplicaId): void {
     this.adopt(1 + (origin % firstEpochEnd));
   }
 
-  /** The time keeps two restores of the same backup apart. */
+  /** Starts a new epoch. It is based on the time, so that two restores of the same backup get different epochs. */
   begin(): void {
     this.adopt(Math.max(this.value + 1, Math.floor(this.#turn.now.wallMs)));
   }
@@ -50,7 +53,7 @@ export class Epoch {
     this.announce();
   }
 
-  /** Only members are told, because a node that a recovery has removed can still hold the lost history. */
+  /** Sends the epoch only to members, because a node that a recovery has removed can still hold the lost history. */
   announce(members: readonly { readonly node: NodeId }[] = this.#members): void {
     this.#members = members;
     if (this.value === 0) return;

@@ -5,10 +5,10 @@ import { Pace } from './pace.ts';
 
 type Collected = { readonly [Name in keyof LinkEffects]: LinkEffects[Name][number][] };
 
-/** What the parts of a replica want the link to do, collected during a turn. */
+/** Collects a turn's effects for the link to other regions: frames, log batches and subscriptions. */
 export class LinkOutbox {
   #effects: Collected | null = null;
-  /** All partitions of a node share one line to each region. */
+  /** One congestion window per region, because all partitions of a node share the connection to it. */
   readonly #paces: Map<RegionId, Pace> = new Map();
 
   pace(region: RegionId): Pace {
@@ -19,7 +19,7 @@ export class LinkOutbox {
     return pace;
   }
 
-  /** The next connection may take another way. */
+  /** Discards the measurements for a region, because the next connection may take a different network path. */
   regionGone(region: RegionId): void {
     this.#paces.delete(region);
   }
@@ -36,7 +36,7 @@ export class LinkOutbox {
     this.#collected.subscriptions.push(subscription);
   }
 
-  /** null: nothing. */
+  /** Returns and clears the collected effects, or null if there are none. */
   take(): LinkEffects | null {
     const effects = this.#effects;
     this.#effects = null;

@@ -5,10 +5,13 @@ interface Context {
   readonly slices: { readonly roots: number };
 }
 
-/** When this node last applied consistent writes of other nodes' clients. Admission control must not let its own clients delay them. */
+/**
+ * Tracks when this node last applied consistent writes of other nodes' clients. Admission control must not let this
+ * node's own clients delay those writes.
+ */
 export class OtherWriters {
   readonly #context: Context;
-  /** By initial partition. */
+  /** Indexed by initial partition. */
   readonly #appliedMs: number[] = [];
   #latestMs = Number.NEGATIVE_INFINITY;
 

@@ -10,7 +10,7 @@ interface Sender {
   bytes: number;
 }
 
-/** Flows over one line in virtual time; who gets something acknowledges it at most every 50 ms. */
+/** Simulates flows over one network link in virtual time. The receiver acknowledges at most every 50 ms. */
 class Road {
   readonly pace = new Pace();
   readonly senders: Sender[];
@@ -21,7 +21,7 @@ class Road {
   readonly #answers: { readonly sender: Sender; readonly atMs: number; readonly number: number }[] = [];
 
   constructor(quality: LineQuality, flowCount = 1) {
-    // The line's own buffer bounds nothing here: it is for the pace to do so.
+    // The link's buffer is effectively unlimited, so only the congestion window bounds the queue.
     this.lane = new Lane({ ...quality, bufferMs: 1e9 }, () => 1);
     this.senders = Array.from({ length: flowCount }, () => ({
       flow: this.pace.flow(),
@@ -109,7 +109,7 @@ describe('the pace of what is sent to a region', () => {
     const road = new Road({ mbitPerSecond: 50, roundTripMs: 80 });
     road.run(5_000);
     const { windowBytes } = road.pace;
-    // One piece a second.
+    // Send one message per second.
     let said = 0;
     road.run(20_000, () => said < road.nowMs / 1_000 - 5 && ++said > 0);
     expect(road.pace.windowBytes).toBeGreaterThan(windowBytes / 4);
@@ -123,7 +123,7 @@ describe('the pace of what is sent to a region', () => {
     flow.arrived(1, 100);
     flow.sent(2, 1_000, 200);
     expect([flow.isLost(600), flow.isLost(800)]).toEqual([false, true]);
-    // A large one may take longer.
+    // A large message may take longer.
     flow.sent(3, 500_000, 200);
     expect(flow.isLost(10_000)).toBe(false);
   });

@@ -1,55 +1,67 @@
-/** On the way at once, whatever the line is like. */
+/** The bounds and initial size of the window, which limits the bytes in flight. */
 const windowBytesMin = 64 * 1_024;
 const windowBytesStart = 128 * 1_024;
 const windowBytesMax = 8 * 1_024 * 1_024;
-/** What may wait in front of the line, so that it never runs dry, and all else there waits no longer. */
+/**
+ * The default target for queueing delay: enough to keep the connection busy, without delaying its other traffic for
+ * long.
+ */
 const queueMsUsual = 150;
-/** One message fills the line for no longer. */
+/** One message should occupy the connection for at most this long. */
 const pieceMs = 50;
 const pieceBytesMin = 16 * 1_024;
 const pieceBytesMax = 256 * 1_024;
-/** An answer that is asked for page by page: long enough for the time until the next is asked for to count little. */
+/**
+ * The target transfer time for one page of a response. It is long compared with the round trip that requests the next
+ * page.
+ */
 const answerMs = 1_000;
 const answerBytesMin = 128 * 1_024;
 const answerBytesMax = 1_024 * 1_024;
-/** The way may have become longer: after this long without a time as short as the shortest, that is measured anew. */
+/**
+ * The base delay is measured again if no sample has matched it for this long, because the network path may have become
+ * longer.
+ */
 const baseKeptMs = 10_000;
-/** How long the best rate counts. */
+/** How long the highest measured rate remains valid. */
 const rateKeptMs = 4_000;
-/** What takes so many times as long as it should is not slow, it is lost. */
+/** A message counts as lost after this multiple of its expected delivery time. */
 const patience = 2;
-/** Of a way that is not known yet. */
+/** The assumed base delay before the first measurement. */
 const baseMsStart = 300;
-/** Bytes per millisecond of the slowest line that is reckoned with, where too little was sent to know it: 0.5 Mbit/s. */
+/**
+ * The lowest assumed rate, in bytes per millisecond (0.5 Mbit/s). It applies when too little was sent to measure the
+ * rate.
+ */
 const rateMin = 62;
 
-/** Something that was sent, until it is acknowledged. */
+/** A message that was sent and is not yet acknowledged. */
 export interface Shipment {
   readonly bytes: number;
   readonly sentMs: number;
-  /** What had been acknowledged by then, and when that was. */
+  /** The total bytes acknowledged when the message was sent, and the time of the last acknowledgment before it. */
   readonly deliveredBytes: number;
   readonly deliveredMs: number;
 }
 
 /**
- * How much may be on the way to one region at once: what the line holds, its bandwidth times its delay, and a little that
- * waits in front of it. Both are measured by what is acknowledged, as BBR does (Cardwell et al., "BBR: congestion-based
- * congestion control", 2016). Several flows share the line evenly.
+ * The congestion window for one region. It limits the bytes in flight to the bandwidth-delay product plus a short
+ * queue. Bandwidth and delay are estimated from acknowledgments, as in BBR (Cardwell et al., "BBR: congestion-based
+ * congestion control", 2016). Active flows share the window equally.
  */
 export class Pace {
   readonly #flows: Set<Flow> = new Set();
   #deliveredBytes = 0;
   #deliveredMs = 0;
-  /** Bytes per millisecond: the best of this span of time, and of the one before. */
+  /** The highest delivery rates, in bytes per millisecond, of the current period and of the previous one. */
   #rates: { now: number; before: number; sinceMs: number } = { now: 0, before: 0, sinceMs: 0 };
-  /** The shortest time from sending to acknowledgement; null: none yet. */
+  /** The base delay: the shortest time from sending to acknowledgment. Null until the first sample. */
   #base: { readonly delayMs: number; readonly atMs: number } | null = null;
-  /** Since then nothing waits in front of the line, so that {@link #base} can be measured anew. */
+  /** When the queue began to drain so that {@link #base} can be measured again, or null if it is not draining. */
   #drainingSinceMs: number | null = null;
   readonly #queueMs: number;
 
-  /** `queueMs`: what may wait in front of the line. More than acknowledgements are late. */
+  /** `queueMs` is the target queueing delay. It must exceed the time by which the receiver delays acknowledgments. */
   constructor(queueMs: number = queueMsUsual) {
     this.#queueMs = queueMs;
   }
@@ -68,17 +80,17 @@ export class Pace {
     return clamp(this.#rate * holdsMs, windowBytesMin, windowBytesMax);
   }
 
-  /** What one message should hold. */
+  /** The recommended size of one message. */
   get pieceBytes(): number {
     return this.#base === null ? windowBytesStart / 2 : clamp(this.#rate * pieceMs, pieceBytesMin, pieceBytesMax);
   }
 
-  /** What one page of an answer should hold, where the next is not sent before it is asked for. */
+  /** The recommended size of one page of a response whose pages are requested one at a time. */
   get answerBytes(): number {
     return clamp(this.#rate * answerMs, answerBytesMin, answerBytesMax);
   }
 
-  /** After so long something that was sent is not under way any more. */
+  /** The time after which an unacknowledged message counts as lost. */
   get patienceMs(): number {
     let bytes = 0;
     for (const flow of this.#flows) bytes += flow.bytes;
@@ -86,12 +98,15 @@ export class Pace {
   }
 
   ship(bytes: number, nowMs: number): Shipment {
-    // After a silence the line begins anew: the silence is not the line's.
+    // Exclude idle time from the delivery rate.
     if (this.#flows.size === 0) this.#deliveredMs = nowMs;
     return { bytes, sentMs: nowMs, deliveredBytes: this.#deliveredBytes, deliveredMs: this.#deliveredMs };
   }
 
-  /** `isFull`: the window was in use, so that it is the line that was measured, not who had little to say. */
+  /**
+   * Records an acknowledgment. `isFull` means that the window limited the sender, so the sample measures the
+   * connection's capacity instead of a low sending rate.
+   */
   arrived(shipment: Shipment, isFull: boolean, nowMs: number): void {
     const delayMs = Math.max(1, nowMs - shipment.sentMs);
     this.#deliveredBytes += shipment.bytes;
@@ -113,7 +128,7 @@ export class Pace {
   }
 }
 
-/** One of those who send over a line; its share is that of all who have something on the way. */
+/** One sender's use of a congestion window. The window is divided equally among the flows that have bytes in flight. */
 export class Flow {
   readonly #pace: Pace;
   readonly #flows: Set<Flow>;
@@ -126,7 +141,7 @@ export class Flow {
     this.#flows = flows;
   }
 
-  /** On the way. */
+  /** The bytes in flight. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -138,14 +153,14 @@ export class Flow {
     return hasRoom;
   }
 
-  /** `last`: names it in {@link arrived}; counts up. */
+  /** Records a sent message. `last` is an increasing number that identifies it in {@link arrived}. */
   sent(last: number, bytes: number, nowMs: number): void {
     this.#shipments.push({ ...this.#pace.ship(bytes, nowMs), last });
     this.#bytes += bytes;
     this.#flows.add(this);
   }
 
-  /** All up to there is where it should be. */
+  /** Acknowledges all messages up to `last`. */
   arrived(last: number, nowMs: number): void {
     while (this.#shipments.length > 0 && (this.#shipments[0] as { last: number }).last <= last) {
       const shipment = this.#shipments.shift() as Shipment;
@@ -156,7 +171,7 @@ export class Flow {
     if (this.#shipments.length === 0) this.#flows.delete(this);
   }
 
-  /** What was on the way cannot be any more. */
+  /** True if the oldest unacknowledged message has timed out. */
   isLost(nowMs: number): boolean {
     return this.#shipments.length > 0 && !this.isOnItsWay(nowMs);
   }
@@ -166,7 +181,7 @@ export class Flow {
     return oldest !== undefined && nowMs - oldest.sentMs <= this.#pace.patienceMs;
   }
 
-  /** Nothing of it is on the way any more. */
+  /** Abandons all messages in flight. */
   end(): void {
     this.#shipments.length = 0;
     this.#bytes = 0;

@@ -13,7 +13,7 @@ const group = { partition, term: 3, isChanging: true, voters: ['n1'], learners: 
 const records = [{ key: 'k', value: Uint8Array.of(9) }];
 const gossip = { purpose: { kind: 'news' }, claims: [], facts: [], cursor: 1, rotation: [] };
 
-/** Nodes are upgraded one by one, so these bytes stay. */
+/** Nodes are upgraded one at a time, so these encodings must not change. */
 const frames = [
   [{ kind: 'raft', partition, message }, '010001020b026e31026e3203'],
   [{ kind: 'forward', partition, number: 1, commands: [Uint8Array.of(9)] }, '0101010201010109'],

@@ -34,7 +34,7 @@ const dots = list(dot);
 const ids = list(record<{ readonly client: ClientId; readonly sequence: number }>({ client, sequence: count }));
 const fromMinusOne: Field<number> = { write: (w, number) => w.varint(number + 1), read: (r) => r.varint() - 1 };
 
-/** A copy: whoever asked keeps it, while the message is a view of a frame. */
+/** Decodes to a copy, because the requester retains the value, whereas the message is only a view of the frame. */
 const value: Field<Value> = {
   write: (w, given) => w.bytes(encoded(keyValue, given, 128)),
   read: (r) => decoded(keyValue, r.bytes()),
@@ -97,7 +97,7 @@ function payloadBytes(one: PeerMessage): number {
   return one.message.entries.reduce((sum, { data }) => sum + data.length + 16, 0);
 }
 
-/** All messages of a turn for one peer. */
+/** Encodes all of a turn's messages for one peer into a single frame. */
 export function encodePeerFrame(messages: readonly PeerMessage[]): Uint8Array {
   let bytes = 0;
   for (const one of messages) bytes += 192 + payloadBytes(one);
@@ -106,7 +106,10 @@ export function encodePeerFrame(messages: readonly PeerMessage[]): Uint8Array {
   return writer.finish();
 }
 
-/** Throws DecodeError for anything that {@link encodePeerFrame} does not make. Bytes are views into `frame`. */
+/**
+ * Throws `DecodeError` for input that {@link encodePeerFrame} could not have produced. Decoded byte arrays are views
+ * into `frame`.
+ */
 export function decodePeerFrame(frame: Uint8Array): readonly PeerMessage[] {
   const reader = new ByteReader(plainBytes(frame));
   const messages = layout.read(reader);

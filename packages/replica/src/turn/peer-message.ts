@@ -22,38 +22,47 @@ export type ReadMessage = Extract<
   { kind: 'viewAsk' | 'view' | 'replicaView' | 'repair' | 'repaired' | 'readAsk' | 'read' }
 >;
 
-/** What a partition takes itself: not of the node as such, and no read of a key. */
+/** The messages that a `Partition` handles itself. This excludes node-level messages and reads of a key. */
 export type PartitionMessage = Exclude<
   Extract<PeerMessage, { partition: PartitionId }>,
   { kind: ReadMessage['kind'] | 'progress' }
 >;
 
-/** What the nodes of a region say to each other. All may be lost, repeated and, across connections, reordered. */
+/**
+ * The messages between the nodes of a region. Any of them may be lost, duplicated and, across connections, reordered. A
+ * field `ask` is a request number, which the response repeats.
+ */
 export type PeerMessage =
   | { readonly kind: 'raft'; readonly partition: PartitionId; readonly message: Message }
   /** Encoded commands for the leader to put in its log, in this order. */
   | {
       readonly kind: 'forward';
       readonly partition: PartitionId;
-      /** Names this forward in a refusal. 0: no refusal is wanted. */
+      /** Identifies this message in a `forwardRefused`. 0 means that the sender wants no refusal. */
       readonly number: number;
       readonly commands: readonly Uint8Array[];
     }
-  /** The receiver of a forward did not put these commands in a log and never will on account of that forward. */
+  /** The receiver of a `forward` did not put these commands into a log, and never will as a result of that message. */
   | {
       readonly kind: 'forwardRefused';
       readonly partition: PartitionId;
       readonly number: number;
       readonly ids: readonly { readonly client: ClientId; readonly sequence: number }[];
     }
-  /** Pending writes to hold. */
+  /** Pending writes for the receiver to store. */
   | { readonly kind: 'push'; readonly partition: PartitionId; readonly writes: readonly PendingWrite[] }
-  /** These are held durably here, or are settled. */
+  /** Acknowledges a `push`: the sender has stored these writes durably, or they are already promoted. */
   | { readonly kind: 'pushed'; readonly partition: PartitionId; readonly dots: readonly Dot[] }
-  /** Which of these are promoted? From a hint node, which keeps them until they are, or for a write that waits for `w`. */
+  /**
+   * Queries which of these writes are promoted. Sent by a hint node, which stores them until then, or for a write that
+   * waits for `w`.
+   */
   | { readonly kind: 'settledAsk'; readonly partition: PartitionId; readonly dots: readonly Dot[] }
   | { readonly kind: 'settled'; readonly partition: PartitionId; readonly dots: readonly Dot[] }
-  /** A local view for a read that asked for several; answered with pending writes and the committed value. */
+  /**
+   * Requests a replica's view of a key, for a read with `r` above 1. The response has its pending writes and committed
+   * value.
+   */
   | { readonly kind: 'viewAsk'; readonly partition: PartitionId; readonly ask: number; readonly key: string }
   | {
       readonly kind: 'view';
@@ -70,7 +79,7 @@ export type PeerMessage =
       readonly writes: readonly PendingWrite[];
       readonly copy: KeyCopy;
     }
-  /** Follows a `replicaView` that was stale, and a `push` of the pending writes that it lacked. */
+  /** Read repair. Follows a stale `replicaView`, and a `push` of the pending writes that the replica lacked. */
   | {
       readonly kind: 'repair';
       readonly partition: PartitionId;
@@ -79,7 +88,10 @@ export type PeerMessage =
       readonly copy: KeyCopy;
     }
   | { readonly kind: 'repaired'; readonly partition: PartitionId; readonly ask: number }
-  /** A read for the leader to serve in the place of a node that cannot; answered with the committed value. */
+  /**
+   * Requests that the leader serve a consistent read for a node that cannot. The response, `read`, has the committed
+   * value.
+   */
   | { readonly kind: 'readAsk'; readonly partition: PartitionId; readonly ask: number; readonly key: string }
   | {
       readonly kind: 'read';
@@ -88,23 +100,29 @@ export type PeerMessage =
       readonly applied: number;
       readonly value: Value | null;
     }
-  /** A piece of a snapshot: records in key order, numbered from 0. */
+  /** A chunk of a snapshot, with records in key order. Chunks are numbered from 0. */
   | {
       readonly kind: 'chunk';
       readonly partition: PartitionId;
-      /** Term of the sender's raft when it began. */
+      /** The sender's Raft term when the transfer began. */
       readonly term: number;
       readonly meta: SnapshotMeta;
       readonly transfer: number;
       readonly number: number;
       readonly last: boolean;
-      /** Keys without the part that names partition and generation. */
+      /** The keys omit the prefix that identifies the partition and generation. */
       readonly records: readonly { readonly key: string; readonly value: Uint8Array }[];
     }
-  /** `number` is staged durably. -1: this transfer is refused, start again later. */
+  /**
+   * Acknowledges that chunk `number` is staged durably. -1 refuses the transfer, which the sender should restart later.
+   */
   | { readonly kind: 'chunked'; readonly partition: PartitionId; readonly transfer: number; readonly number: number }
+  /** Requests that the leader transfer its leadership. */
   | { readonly kind: 'transfer'; readonly partition: PartitionId; readonly to: NodeId | null }
-  /** A frame of another region for the leader of the partition; `note`: from the leader, for those who follow. */
+  /**
+   * A frame from another region, for the partition's leader. If `note` is true, the leader is passing it on to its
+   * followers.
+   */
   | {
       readonly kind: 'relay';
       readonly partition: PartitionId;
@@ -112,7 +130,7 @@ export type PeerMessage =
       readonly frame: Uint8Array;
       readonly note: boolean;
     }
-  /** Asks for the wall clock; `sentMs` is the asker's own and comes back. */
+  /** Requests the peer's wall clock. `sentMs` is the sender's monotonic time, which the response repeats. */
   | { readonly kind: 'clockAsk'; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'peerState'; readonly storageFull: boolean }
@@ -122,14 +140,20 @@ export type PeerMessage =
   /** The members to which the sender has no connection. */
   | { readonly kind: 'unreached'; readonly members: readonly NodeId[] }
   | { readonly kind: 'gossip'; readonly message: GossipMessage }
-  /** Raft's, of a node that began to leave the group `life` times; see `departure.ts`, as for the next two. */
+  /**
+   * A Raft message from a node that has begun to leave the group `life` times. See `departure.ts` for this and the next
+   * two.
+   */
   | { readonly kind: 'raftOf'; readonly partition: PartitionId; readonly life: number; readonly message: Message }
   | { readonly kind: 'leave'; readonly partition: PartitionId; readonly life: number }
   | { readonly kind: 'left'; readonly partition: PartitionId; readonly life: number; readonly term: number }
   | ProgressMessage
   | PlacementMessage;
 
-/** Of a Raft group, whatever keys it has. All other messages name a slice in the place of a partition, see `numberOf`. */
+/**
+ * The messages that address a Raft group, whatever keys it owns. In all others, `partition` identifies a hash range;
+ * see `numberOf`.
+ */
 const ofGroup: ReadonlySet<PeerMessage['kind']> = new Set([
   'raft',
   'raftOf',

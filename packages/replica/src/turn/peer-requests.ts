@@ -14,7 +14,10 @@ export interface PeerRequest {
 
 const resendMs = 200;
 
-/** The one table of the requests that this node has sent to its peers: sub-requests and reads of a key. Responses carry the number. */
+/**
+ * The single table of the requests that this node has sent to its peers: sub-requests and reads of a key. A response
+ * carries its request's number in `ask`.
+ */
 export class PeerRequests {
   readonly open: Map<number, PeerRequest> = new Map();
   readonly #turn: Turn;
@@ -31,7 +34,10 @@ export class PeerRequests {
     return this.#next++;
   }
 
-  /** Calls `send` now and at intervals, because messages get lost and leaders change. Removes the request once `isWanted` is false. */
+  /**
+   * Calls `send` immediately and then at intervals, because messages get lost and leaders change. Removes the request
+   * once `isWanted` is false.
+   */
   repeat(ask: number, isWanted: () => boolean, send: () => void): void {
     if (!isWanted()) this.open.delete(ask);
     if (!this.open.has(ask)) return;

@@ -2,30 +2,38 @@ import { partitionId, type NodeId, type PartitionId } from '@skerry/base';
 import { plainBytes, plainOf } from './plain.ts';
 import { bool, count, list, node, record, type Alternatives, type Field } from '../state/record.ts';
 
-/** A partition's group as its leader, who tells of it, has it. */
+/** The membership of a partition's Raft group, as its leader reports it. */
 export interface GroupFacts {
   readonly partition: PartitionId;
   readonly term: number;
-  /** Those of the last configuration in force. `isChanging`: others vote, too, until a change is done. */
+  /**
+   * The members in the latest configuration in effect. `isChanging` means joint consensus, in which outgoing voters
+   * also vote.
+   */
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
   readonly isChanging: boolean;
 }
 
-/** What nodes say to each other because not every one of them holds every partition. */
+/** The peer messages that are needed when nodes host only some of the partitions. */
 export type PlacementMessage =
   /** The groups that the sender leads. */
   | { readonly kind: 'groups'; readonly groups: readonly GroupFacts[] }
-  /** A client's request, of which the receiver is to serve what these partitions have to do with it. */
+  /**
+   * A sub-request: the receiver serves the part of a client's request that concerns `partitions`. `ask` is its number.
+   */
   | {
       readonly kind: 'ask';
       readonly ask: number;
       readonly partitions: readonly PartitionId[];
       readonly request: unknown;
     }
-  /** The next page of a watch may come; or nothing is wanted any more. */
+  /** Cancels a sub-request if `isOver` is true. Otherwise allows the next page of a watch. */
   | { readonly kind: 'asked'; readonly ask: number; readonly isOver: boolean }
-  /** An answer, with what the node had applied by then; null: not all of the partitions are here (any more). */
+  /**
+   * The response to a sub-request, with the responder's applied positions. `answer` is null if the responder did not
+   * start it, as when it does not host all of the partitions.
+   */
   | { readonly kind: 'told'; readonly ask: number; readonly answer: unknown };
 
 export const partition: Field<PartitionId> = { write: (w, id) => w.u16(id), read: (r) => partitionId(r.u16()) };
@@ -35,7 +43,7 @@ export const groupsLayout: Field<readonly GroupFacts[]> = list(
   record<GroupFacts>({ partition, term: count, isChanging: bool, voters: list(node), learners: list(node) }),
 );
 
-/** Their bytes are among those of all messages of peers. */
+/** These tags share one number space with all other peer messages (`peer-frame.ts`). */
 export const placementMessages: Alternatives<PlacementMessage> = {
   groups: [19, { groups: groupsLayout }],
   ask: [20, { ask: count, partitions: list(partition), request: plain }],

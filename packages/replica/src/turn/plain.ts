@@ -1,12 +1,13 @@
 import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
 
 /*
- * Requests and answers as one node hands them to another one of its region, which is trusted to know what they are: any value of
- * plain data and bytes, with the names of its fields.
+ * A self-describing encoding of JSON-like values and byte arrays, for the requests and responses that nodes of one
+ * region forward to each other. The peer is trusted to send the right shape. Field names are encoded too, so renaming a
+ * field changes the peer protocol.
  */
 
 const tags = { null: 0, false: 1, true: 2, count: 3, number: 4, text: 5, bytes: 6, list: 7, record: 8 } as const;
-/** Deeper than any of them. */
+/** Exceeds the nesting depth of every request and response. */
 const depthMax = 16;
 
 export function plainBytes(value: unknown): Uint8Array {
@@ -15,7 +16,10 @@ export function plainBytes(value: unknown): Uint8Array {
   return writer.finish();
 }
 
-/** Throws DecodeError for anything that {@link plainBytes} does not make. What is in it is a copy. */
+/**
+ * Throws `DecodeError` for input that {@link plainBytes} could not have produced. The result shares no memory with
+ * `bytes`.
+ */
 export function plainOf(bytes: Uint8Array): unknown {
   const reader = new ByteReader(bytes);
   const value = read(reader, depthMax);

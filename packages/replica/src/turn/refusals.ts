@@ -2,6 +2,7 @@ import { isWellFormed, utf8Length } from '@skerry/base';
 import type { ReplicaErrorCode } from '@skerry/api';
 import type { ReplicaLimits } from './replica-api.ts';
 
+/** The error with which validation rejects a request. */
 export interface Refusal {
   readonly code: ReplicaErrorCode;
   readonly detail: string;
@@ -27,7 +28,7 @@ export function refusalOfValue(value: Uint8Array | null, limits: ReplicaLimits):
   };
 }
 
-/** What was given, its limit, and which setting of the nodes raises that. */
+/** Formats the message for an exceeded limit: the actual value, the limit, and the node setting that raises it. */
 export function beyond<Limit extends keyof ReplicaLimits>(
   what: string,
   limit: Limit,

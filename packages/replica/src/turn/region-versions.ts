@@ -10,7 +10,9 @@ import {
 import type { Announcement, Lineage, MemberRelease } from './announcement.ts';
 import type { Versions } from './versions.ts';
 
-/** What the leader of a region's partition 0 has announced, and when it arrived. */
+/**
+ * The members and regions that the leader of a region's partition 0 has announced, and when the announcement arrived.
+ */
 export interface Roster {
   readonly members: readonly MemberRelease[];
   readonly regions: readonly RegionId[];
@@ -18,7 +20,7 @@ export interface Roster {
 }
 
 export interface RegionVersion {
-  /** False: a leader there runs the previous release, and announces only its features. */
+  /** False if a leader in that region runs the previous release, and announces only its features. */
   readonly readsAnnouncements: boolean;
   readonly clusterVersion: ClusterVersion;
   readonly lineage: Lineage | undefined;
@@ -46,7 +48,10 @@ const silent: RegionVersion = {
   atMs: 0,
 };
 
-/** What the other regions have announced since this node started, and whether this region may replicate with them. */
+/**
+ * Tracks the versions that other regions have announced since this node started, and decides whether this region may
+ * replicate with them.
+ */
 export class RegionVersions {
   readonly #own: Versions;
   readonly #byRegion: Map<RegionId, RegionVersion> = new Map();
@@ -62,13 +67,16 @@ export class RegionVersions {
   announced(region: RegionId, announcement: Announcement, atMs: number): void {
     const { clusterVersion = initialVersion, lineage, members, regions = [] } = announcement;
     const known = this.of(region) ?? silent;
-    // The leaders of other partitions may lag, so they count only until partition 0 has been heard.
+    // The leaders of other partitions may lag, so they count only until partition 0 has sent a roster.
     if (members === undefined && known.roster !== null) return;
     const roster = members === undefined ? null : { members, regions, atMs };
     this.#byRegion.set(region, { readsAnnouncements: true, clusterVersion, lineage, roster, atMs });
   }
 
-  /** A leader there has announced its features in the form of 0.3. `isCurrent`: it also reads announcements. */
+  /**
+   * Records that a leader in `region` has announced its features in the format of 0.3. `isCurrent` means that it also
+   * reads announcements.
+   */
   announcedFeatures(region: RegionId, { isCurrent, atMs }: { isCurrent: boolean; atMs: number }): void {
     const known = this.of(region) ?? silent;
     if (isCurrent) return void this.#byRegion.set(region, { ...known, readsAnnouncements: true, atMs });
@@ -78,7 +86,7 @@ export class RegionVersions {
       this.#byRegion.set(region, { ...silent, lineage: 'upgraded', atMs });
   }
 
-  /** Null if the region is not rejected. */
+  /** The reason why the region is rejected, or null if it is not. */
   rejectionOf(region: RegionId): string | null {
     const other = this.#byRegion.get(region);
     const { cluster, lineage } = this.#own;

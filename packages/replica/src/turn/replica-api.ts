@@ -4,50 +4,56 @@ import type { LogBatch, LogOrigin, RegionContacts, RegionDirectoryEntry } from '
 import type { StorageWrite } from '../ports/storage.ts';
 import type { Answer, WatchAnswer } from '@skerry/api';
 
-/** Both clocks, read once per turn by the owner. */
+/** A reading of both clocks, which the event loop takes once per turn. */
 export interface Now {
-  /** Milliseconds since 1970; may jump either way. Used for stamps only. */
+  /** Milliseconds since 1970. It may jump in either direction, and is used only for timestamps. */
   readonly wallMs: number;
-  /** Milliseconds from any origin; never goes back. Used for deadlines. */
+  /** Milliseconds since an arbitrary origin. It never decreases, and is used for deadlines. */
   readonly monoMs: number;
 }
 
-/** Names an open client request; chosen by the owner, unique while the request is open. */
+/**
+ * Identifies an open client request. The caller of `Replica.request` chooses it, and keeps it unique while the request
+ * is open.
+ */
 export type RequestHandle = number;
 
-/** `more`: of what the watcher missed there is more, which waits for {@link Replica.watchReady}. */
+/** `more` means that the watcher is still catching up, and that its next page waits for {@link Replica.watchReady}. */
 export type WatchPage = WatchAnswer & { readonly more?: true };
 
-/** An answer to `resolve` or `receipt`, with the key of the write. The server decides by it what the caller may see. */
+/** A response to `resolve` or `receipt`. `subject` is the written key, which the server uses for access control. */
 export type KeyedAnswer = Answer & { readonly subject: string };
 
-/** As clients get it, with what only the node needs to know. */
+/** A client response, with additional fields that only the server uses. */
 export type NodeAnswer = Exclude<Answer, WatchAnswer> | WatchPage;
 
 /**
- * What a turn came to. The owner submits the batch to storage, sends the messages (in order per peer, one frame per
- * peer and turn) and answers. Whatever had to wait for durability is held back by the replica itself and comes out of
- * a later turn, after the owner said {@link Replica.durable}. So the owner's only duties are: submit batches in order,
- * report each when it is durable, keep the order of messages per peer.
+ * The output of a turn. The event loop submits the batch to storage, sends the messages (one frame per peer and turn),
+ * and delivers the responses. The node itself holds back every effect that depends on durability, and returns it in a
+ * turn after {@link Replica.durable}. The event loop therefore only has to submit batches in order, report each one
+ * when it is durable, and preserve the order of messages per peer.
  */
 export interface Effects {
-  /** Its writes must not be read any more once it is reported durable. */
+  /** The writes to store. They must not be read after the batch is reported durable. */
   readonly batch: { readonly id: number; readonly writes: readonly StorageWrite[] } | null;
   readonly messages: ReadonlyMap<NodeId, readonly PeerMessage[]>;
   readonly answers: readonly { readonly handle: RequestHandle; readonly answer: NodeAnswer }[];
-  /** Requests that began to wait for other regions, which is no load on this node. `isServed`: only the response is left. */
+  /**
+   * Requests that began to wait for other regions, and so put no load on this node. `isServed` means that only the
+   * response remains.
+   */
   readonly parked: readonly { readonly handle: RequestHandle; readonly isServed: boolean }[];
-  /** The member directory, when it changed: whom to dial, what to tell clients. */
+  /** The member directory if it changed, which the server uses to dial peers and to inform clients. */
   readonly directory: readonly DirectoryEntry[] | null;
-  /** What the link is to carry; null: nothing. */
+  /** The effects for the link to other regions, or null if there are none. */
   readonly link: LinkEffects | null;
-  /** All known regions, when they changed, own one included: what to tell the link and the clients. */
+  /** All known regions, including this one, if they changed. The server passes them to the link and to clients. */
   readonly regions: readonly RegionDirectoryEntry[] | null;
 }
 
 export interface LinkEffects {
   readonly frames: readonly { readonly region: RegionId; readonly frame: Uint8Array }[];
-  /** Only if the link has a log. */
+  /** Region-log batches to publish. Used only if the link has a log. */
   readonly batches: readonly LogBatch[];
   readonly subscriptions: readonly {
     readonly partition: PartitionId;
@@ -56,14 +62,14 @@ export interface LinkEffects {
   }[];
 }
 
-/** What this node has applied, for the sessions of clients; see `Causality`. */
+/** The positions that this node has applied, for client sessions. See `Causality`. */
 export interface Seen {
-  /** Changes whenever anything else in here does. */
+  /** Changes whenever any other field does. */
   readonly version: number;
   readonly partitions: readonly {
     readonly partition: PartitionId;
     readonly positions: readonly { readonly origin: ReplicaId; readonly sequence: number }[];
-    /** All quorum-less writes of this node up to this sequence are settled. */
+    /** All quorum-less writes of this node up to this sequence number have been promoted. */
     readonly promoted: { readonly replica: ReplicaId; readonly sequence: number };
   }[];
 }
@@ -71,11 +77,11 @@ export interface Seen {
 export interface DirectoryEntry {
   readonly node: NodeId;
   readonly role: 'voter' | 'learner';
-  /** '' while the node has not yet announced itself. */
+  /** Empty until the node has announced itself. */
   readonly peerUrl: string;
   readonly clientUrl: string;
   readonly adminUrl: string;
-  /** null while the node has not yet announced itself. */
+  /** Null until the node has announced itself. */
   readonly replica: ReplicaId | null;
 }
 
@@ -83,15 +89,17 @@ export interface ReplicaOptions {
   readonly node: NodeId;
   readonly region: RegionId;
   readonly replica: ReplicaId;
-  /** Those that the region begins with, and clients know. They may split. */
+  /** The number of initial partitions, which are the only ones that clients know. They may split later. */
   readonly partitionCount: number;
-  /** Voters of a cluster that is made now; null on a node that joins one. Ignored when the storage has a state. */
+  /**
+   * The initial voters of a new region, or null on a node that joins one. Ignored if the storage already has a state.
+   */
   readonly bootstrap: readonly NodeId[] | null;
-  /** The other voters are given up: from now on this node is the only one. It recovers like a restored node. Default false. */
+  /** Makes this node the only voter, and abandons the others. The node recovers like a restored node. Default false. */
   readonly isSoleVoter?: boolean;
   /** The region is created again after its data was lost. Default false. */
   readonly isNewRegion?: boolean;
-  /** The storage is a backup, as are those of all nodes of the region: a name that no writer has had. Absent: it is none. */
+  /** Set if all nodes of the region start from backups. The value is a writer ID that has never been used. */
   readonly restoredAs?: ReplicaId;
   /** A region that this node founds records history from the start. Default false. */
   readonly history?: boolean;
@@ -99,20 +107,23 @@ export interface ReplicaOptions {
   readonly keepsPreviousVersion?: boolean;
   /** The node serves the etcd or Consul API, so no region may split its partition, and this one must keep its history. */
   readonly hasFrontEnd?: boolean;
-  /** What this node announces to the others. */
+  /** The addresses that this node announces to its peers. */
   readonly urls: { readonly peerUrl: string; readonly clientUrl: string; readonly adminUrl: string };
-  /** The other regions known from configuration; more are added by command. */
+  /** The other regions in the configuration. More can be added by command. */
   readonly regions: readonly RegionContacts[];
   /** The link has a log, which the leaders publish to and read from. */
   readonly linkHasLog: boolean;
   /**
-   * On so many nodes each partition is to be, however many the region has; null: on 3, or on as many as voted when the region was first
-   * asked. That is written down, and changes once all members name another number. Absent: every node holds everything, or as written down.
+   * The replication factor. Null means 3, or the number of voters when the placement table is created if that is
+   * higher. The region records the factor, and changes it once all members specify the same new number. If absent, the
+   * recorded factor applies, or else every node hosts every partition.
    */
   readonly replication?: number | null;
-  /** What fails together with this node, such as those of its rack: copies of a partition go to different ones. Default: none. */
+  /**
+   * The node's failure domain, such as its rack. Replicas of a partition are placed in different zones. Default: none.
+   */
   readonly zone?: string;
-  /** How much the node takes beside others. Default 1. */
+  /** The node's share of replicas, relative to other nodes. Default 1. */
   readonly weight?: number;
   /** The most keys that this node holds for the response to one read of an interval. Default: no limit besides the one in bytes. */
   readonly intervalKeysMax?: number;
@@ -126,28 +137,31 @@ export interface ReplicaTiming {
   readonly heartbeatTicks: number;
   readonly electionTicksMin: number;
   readonly electionTicksMax: number;
-  /** How long after its deadline a call waits for its fence before it is answered `undecided`. */
+  /** How long after its deadline a call waits for its fence before it returns `undecided`. */
   readonly fenceGraceMs: number;
   /** A forwarded request that was not seen to commit is forwarded again after this long. */
   readonly forwardRetryMs: number;
-  /** A leader steps down when batches wait and none became durable for this long. */
+  /** A leader steps down if batches are waiting and none has become durable for this long. */
   readonly storageStallMs: number;
   readonly maxClockSkewMs: number;
-  /** How long a holder leaves promotion to the origin of a pending write. */
+  /**
+   * How long a node that stores another node's pending write waits for that node to promote it, before it does so
+   * itself.
+   */
   readonly promotionGraceMs: number;
-  /** A session idle for longer is forgotten. */
+  /** A session expires after it has been idle for this long. */
   readonly sessionIdleMs: number;
-  /** The same for a session with quorum-less writes, of which a cut-off node may still hold copies. */
+  /** The same for a session with quorum-less writes, of which a partitioned node may still store duplicates. */
   readonly sessionIdleQuorumlessMs: number;
-  /** Tombstones are kept at least this long, for nodes that come back with old quorum-less writes. */
+  /** Tombstones are kept at least this long, for nodes that return with old pending writes. */
   readonly tombstoneKeepMs: number;
-  /** How often the leader of a partition tells the other regions where it is. */
+  /** How often a partition's leader sends its log positions to the other regions. */
   readonly linkHeartbeatMs: number;
-  /** Nothing came of a request to another region for this long: it is asked again, or another one is. */
+  /** A request to another region is retried after this long without a response, possibly with a different region. */
   readonly linkRetryMs: number;
   /** The longest TTL of a global lock. Changes of the voting regions are at least this far apart. */
   readonly globalLockTtlMsMax: number;
-  /** The copies of a node that has been away for longer are made anew on others. */
+  /** The replicas of a node that has been down for longer than this are re-created on other nodes. */
   readonly replaceAfterMs: number;
 }
 
@@ -155,22 +169,22 @@ export interface ReplicaLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
   readonly txnOperationsMax: number;
-  /** Bytes of the values that one transaction reads; more are refused with TXN_TOO_LARGE. */
+  /** The bytes of values that one transaction may read. Beyond that, it fails with `TXN_TOO_LARGE`. */
   readonly txnReadBytesMax: number;
-  /** Commands and bytes in one log entry, which is applied in one turn. */
+  /** The most commands and bytes in one log entry, which is applied in one turn. */
   readonly batchCommandsMax: number;
   readonly batchBytesMax: number;
-  /** Client requests open at one node; more are refused with OVERLOADED. */
+  /** The most client requests open at one node. Further requests fail with `OVERLOADED`. */
   readonly requestsOpenMax: number;
-  /** Bytes of commands that the leader has put in the log and not yet committed. One sync must not take too long. */
+  /** The most bytes of uncommitted commands in the leader's log. This bounds the duration of a sync. */
   readonly uncommittedBytesMax: number;
-  /** Bytes of commands that wait at the leader for the log; more are refused with OVERLOADED. */
+  /** The most bytes of commands queued at the leader for its log. Further writes fail with `OVERLOADED`. */
   readonly queuedBytesMax: number;
-  /** Pending writes held by one node and partition; more are refused with PENDING_FULL. */
+  /** The most pending writes per node and partition. Further quorum-less writes fail with `PENDING_FULL`. */
   readonly pendingCountMax: number;
-  /** The same in bytes; they are held in memory too. */
+  /** The same limit in bytes. Pending writes are also kept in memory. */
   readonly pendingBytesMax: number;
-  /** Log entries and bytes kept behind the applied index, for followers that lag and for watch cursors. */
+  /** The log entries and bytes retained before the applied index, for lagging followers and for watch cursors. */
   readonly logKeepEntries: number;
   readonly logKeepBytes: number;
   readonly ledgerCountMax: number;
@@ -178,16 +192,21 @@ export interface ReplicaLimits {
   /** How long changes stay in the history, and its size over all partitions. */
   readonly historyAgeMs: number;
   readonly historyBytesMax: number;
-  /** With this many bytes of results of idempotency keys, over all of its partitions, a node refuses writes with a new key. */
+  /**
+   * A node refuses writes with a new idempotency key once the stored results in all of its partitions reach this size.
+   */
   readonly idempotencyBytesMax: number;
-  /** At least as many receipts are kept, in pages of 256. */
+  /** At least this many receipts are kept, in pages of 256. */
   readonly receiptCountMax: number;
   readonly snapshotChunkBytes: number;
   readonly watchersMax: number;
   readonly listLimitMax: number;
-  /** Bytes of one origin's log kept for regions that lag; one that lacks more exchanges state. */
+  /** The bytes of each region log retained for lagging regions. A region that is further behind needs anti-entropy. */
   readonly regionLogBytesMax: number;
-  /** All partitions split in two when one has more bytes of keys and values, or takes more writes for a minute; 0: not for that. */
+  /**
+   * All partitions split in two when one exceeds this size of keys and values, or this write rate for a minute. 0
+   * disables a trigger.
+   */
   readonly splitAboveBytes: number;
   readonly splitAboveWritesPerSecond: number;
 }

@@ -3,7 +3,10 @@ import { decoded, encoded, count, record, list, replica } from '../state/record.
 import { restoredKey, survivorKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
-/** The log of this region in one partition, and how many of its dots were given as far as a disk knows. Origin 0: it has none. */
+/**
+ * This region's log in one partition, and the last dot that it had issued according to the stored state. Origin 0 means
+ * no log.
+ */
 export interface LogOnDisk {
   readonly origin: ReplicaId;
   readonly lastDot: number;
@@ -19,16 +22,17 @@ export function randomWriter(random: Random): ReplicaId {
 }
 
 /**
- * What a node remembers of its last start from a backup or as a sole survivor. The region may have used more dots and log numbers than the
- * data directory shows, and other regions may have them. The node therefore takes a new writer ID, and the stored region logs end.
+ * Stores the facts of a node's last start from a backup or as a sole survivor. The region may have used more dots and
+ * log numbers than the data directory shows, and other regions may have them. The node therefore takes a new writer ID,
+ * and the stored region logs end.
  */
 export class Restored {
-  /** Under which this node numbers its quorum-less writes. */
+  /** The writer ID in the dots of this node's quorum-less writes. */
   writer: ReplicaId;
   readonly #store: StagedStore;
-  /** By partition, followed by the logs that {@link applied} has found. */
+  /** The backup's logs, indexed by partition, followed by the logs that {@link applied} has found. */
   #logs: readonly LogOnDisk[];
-  /** By partition: the Raft term of the backup. Later leaders have higher ones. */
+  /** The backup's Raft term for each partition. Later leaders have higher terms. */
   #terms: readonly number[] = [];
 
   constructor(own: ReplicaId, store: StagedStore) {
@@ -38,7 +42,7 @@ export class Restored {
     this.#logs = stored?.logs ?? [];
   }
 
-  /** The node is told so now. */
+  /** Records a recovery, with the new writer ID and the logs and terms found on disk. */
   note(writer: ReplicaId, logs: readonly LogOnDisk[], terms: readonly number[]): void {
     this.writer = writer;
     this.#terms = terms;
@@ -66,13 +70,16 @@ export class Restored {
     this.#store.put(restoredKey, encoded(layout, { writer: this.writer, logs }));
   }
 
-  /** True if the log is one of the backup. Both halves of a split go on with the log of the whole. */
+  /**
+   * True if the log belongs to the backup. This checks all partitions, because both halves of a split continue their
+   * parent's log.
+   */
   has(origin: ReplicaId): boolean {
     for (const log of this.#logs) if (log.origin === origin) return origin !== 0;
     return false;
   }
 
-  /** So many dots of the partition's log name the same writes in all regions, for sure. */
+  /** The last dot of the partition's log that certainly identifies the same write in all regions, or 0. */
   keptDots(partition: PartitionId, origin: ReplicaId): number {
     const log = this.#logs[partition];
     return log?.origin === origin ? log.lastDot : 0;

@@ -2,7 +2,7 @@ import type { NodeId } from '@skerry/base';
 import type { ConfigState } from '@skerry/raft';
 import type { Now } from './replica-api.ts';
 
-/** What the measurements need of a turn. */
+/** The parts of `Turn` that `RoundTrips` uses. */
 interface RoundTripTurn {
   readonly options: { readonly node: NodeId };
   readonly now: Now;
@@ -10,17 +10,20 @@ interface RoundTripTurn {
 
 interface Measured {
   readonly lastMs: number;
-  /** The shorter of the last two samples: a single long one is a paused process, not a slow link. */
+  /** The shorter of the last two samples, because a single long sample indicates a paused process, not a slow link. */
   readonly ms: number;
   readonly atMs: number;
 }
 
-/** Peers are asked once a second. One that stays silent for this long, plus two round trips, no longer counts. */
+/** Peers are probed once a second. A peer that is silent for this long, plus two round trips, no longer counts. */
 const silentMsMax = 2_500;
-/** A forwarded request takes its own round trip, and a few of the node that serves it. */
+/** A forwarded request takes one round trip itself, and several more at the node that serves it. */
 const roundTripsPerAttempt = 6;
 
-/** Round-trip times to the region's other nodes, so that no timeout gives up on a response that is still on its way. */
+/**
+ * Measures round-trip times to the region's other nodes, so that timeouts do not expire while a response is still in
+ * flight.
+ */
 export class RoundTrips {
   readonly #turn: RoundTripTurn;
   readonly #peers: Map<NodeId, Measured> = new Map();
@@ -50,7 +53,7 @@ export class RoundTrips {
     return this.#slowestMs;
   }
 
-  /** How long to wait before an attempt is given up: `leastMs`, or longer on slow links. */
+  /** The timeout for one attempt: `leastMs`, or longer on slow links. */
   patienceMs(leastMs: number): number {
     return Math.max(leastMs, roundTripsPerAttempt * this.#slowestMs);
   }

@@ -7,13 +7,14 @@ const upkeepEveryMs = 250;
 type Level = 'idle' | 'touched' | 'awake';
 
 /**
- * Tracks which partitions a turn has to visit, so that the idle ones cost nothing.
+ * Tracks which partitions a turn has to visit, so that idle partitions cost nothing.
  *
- * Code that gives a partition work calls {@link wake}. The partition then takes part in every flush and tick until it can rest again.
- * Every partition also wakes for its periodic checks, the *upkeep*, so a missing call delays work but cannot lose it. The simulator
- * and the scenes fail on such a delay (`Replica.assertNoMissedWakeUp`).
+ * Code that gives a partition work calls {@link wake}. The partition then takes part in every flush and tick until it
+ * is idle again. Every partition also wakes for its periodic checks, the *upkeep*, so a missing call delays work but
+ * cannot lose it. The simulator and the scenario tests fail on such a delay (`Replica.assertNoMissedWakeUp`).
  *
- * The state is in arrays by partition, because a node that wakes from rest pays a cache miss for each object that it reads.
+ * The state is kept in arrays indexed by partition, because a node that was idle pays a cache miss for each object that
+ * it reads.
  */
 export class Schedule {
   /** Ticks since the node started. */

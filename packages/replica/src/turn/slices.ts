@@ -12,18 +12,24 @@ interface Stored {
 
 const layout = record<Stored>({ roots: count, moduli: list(count), unharmed: list(count) });
 
-/** With how many partitions the region began; null: this node knows of no split. */
+/** The number of initial partitions, or null if this node knows of no split. */
 export function storedRoots(storage: StorageReader): number | null {
   return decoded(layout, storage.get(slicesKey))?.roots ?? null;
 }
 
-/** Which keys each partition has, as far as this node knows: partitions split one by one, and nodes hear of it one by one. */
+/**
+ * Maps partitions to hash ranges, as far as this node knows. A partition owns the keys whose hash, modulo its modulus,
+ * equals its ID. Partitions split one at a time, and nodes learn of each split at different times.
+ */
 export class Slices {
-  /** The partitions that the region began with. Clients know no others. */
+  /** The number of initial partitions, which are the only ones that clients know. */
   readonly roots: number;
-  /** By partition; 0: it has not come about. */
+  /** The modulus of each partition, or 0 if the partition does not exist yet. */
   readonly #moduli: number[];
-  /** Partitions whose state this node missed when they came about, though it was a member: it has acknowledged nothing in them. */
+  /**
+   * The partitions whose creation by a split this node missed although it was a member. It has acknowledged nothing in
+   * them, so it may vote even with an empty state.
+   */
   readonly #unharmed: Set<number>;
 
   constructor(roots: number, storage: StorageReader) {
@@ -33,7 +39,7 @@ export class Slices {
     this.#unharmed = new Set(stored?.unharmed);
   }
 
-  /** Numbers of partitions lie below it. While some have split and others have not, not all of them are in use. */
+  /** An exclusive upper bound for partition IDs. Some IDs are unused while only some of the partitions have split. */
   get count(): number {
     return this.#moduli.length;
   }
@@ -42,7 +48,7 @@ export class Slices {
     return this.#moduli.length > this.roots;
   }
 
-  /** False: the partition is yet to come of a split. */
+  /** False if no split has created the partition yet. */
   has(id: number): boolean {
     return (this.#moduli[id] ?? 0) > 0;
   }
@@ -58,12 +64,12 @@ export class Slices {
     return (hash % modulus) as PartitionId;
   }
 
-  /** All that have come about. */
+  /** All existing partitions. */
   all(): PartitionId[] {
     return this.#moduli.flatMap((modulus, id) => (modulus === 0 ? [] : [partitionId(id)]));
   }
 
-  /** The root of `id`, and all that came of it. */
+  /** The initial partition from which `id` descends, and all of its descendants. */
   familyOf(id: number): PartitionId[] {
     const family: PartitionId[] = [];
     for (let one = id % this.roots; one < this.count; one += this.roots)
@@ -71,12 +77,12 @@ export class Slices {
     return family;
   }
 
-  /** What messages call the partition now. */
+  /** The number that identifies the partition's current hash range in messages. */
   numberOf(id: PartitionId): PartitionId {
     return this.isSplit ? numberOf(this.of(id), this.roots) : id;
   }
 
-  /** Inverse of {@link numberOf}; null: the sender knows of more splits than this node, or of fewer. */
+  /** The inverse of {@link numberOf}. Returns null if the sender knows of more or fewer splits than this node. */
   idOf(number: PartitionId): PartitionId | null {
     if (number < this.roots) return this.#moduli[number] === this.roots ? number : null;
     const { id, modulus } = sliceOf(number, this.roots);
@@ -87,7 +93,7 @@ export class Slices {
     return this.#unharmed.has(id);
   }
 
-  /** Answers the new partition. */
+  /** Records a split, and returns the new partition. */
   split(id: PartitionId, { isUnharmed }: { readonly isUnharmed: boolean }): PartitionId {
     assert(this.has(id), 'cannot split a partition that does not exist', { id });
     const halves = halvesOf(this.of(id));

@@ -17,13 +17,13 @@ import { RegionVersions } from './region-versions.ts';
 import { Versions } from './versions.ts';
 
 /**
- * A shared result takes no time to read, but each response takes time to send. So a turn sends this many bytes of them at most, and
- * each one counts as much as a call to its socket costs.
+ * Limits the response bytes per turn, because a cached result is free to read but still takes time to send. Each
+ * response is also charged a fixed overhead for its socket call.
  */
 const responseBytesMax = 2 * 1_024 * 1_024;
 const responseOverheadBytes = 8 * 1_024;
 
-/** Who carries out effects that had to wait for the disk; `after-disk.ts` lists them. */
+/** Performs effects once the data that they depend on is durable. `after-disk.ts` lists these effects. */
 export interface DiskWaiter<Effect> {
   durable(effect: Effect): void;
 }
@@ -35,8 +35,9 @@ interface Waiting {
 }
 
 /**
- * What the parts of a replica share during a turn: the clock reading, the store, and the effects that pile up. What must
- * wait for durability is registered with {@link whenDurable}.
+ * The context that all components of a node share: the current clock reading, the store, and the effects collected
+ * during a turn (one iteration of the event loop). An effect that must wait for durability is registered with {@link
+ * whenDurable}.
  */
 export class Turn {
   readonly options: ReplicaOptions;
@@ -49,38 +50,38 @@ export class Turn {
   readonly versions: Versions;
   readonly regionVersions: RegionVersions;
   now: Now;
-  /** Asked between two pieces of work that can wait. False: the rest goes on in the next turn. */
+  /** Checked between steps of deferrable work. If it returns false, the remaining work continues in the next turn. */
   hasTime: () => boolean = () => true;
-  /** Some partition has applied an entry in this turn: the others may have to wait for the next one. */
+  /** True if some partition has applied an entry in this turn. The others may then have to wait for the next turn. */
   hasApplied = false;
-  /** Likewise of a piece of a snapshot. */
+  /** True if a snapshot chunk was sent in this turn. Further chunks may then have to wait for the next turn. */
   hasSentState = false;
-  /** Peers to which a connection is up. */
+  /** The peers to which this node is connected. */
   readonly connected: Set<NodeId> = new Set();
-  /** What the connected peers understand, by their own words. */
+  /** The features that each connected peer announced in its handshake. */
   readonly featuresOf: Map<NodeId, ReadonlySet<string>> = new Map();
-  /** Members that gossip holds dead, connected or not; null: the region has no need of it. */
+  /** The members that gossip considers dead, even if they are connected. Null if the region does not need gossip. */
   dead: ReadonlySet<NodeId> | null = null;
-  /** Peers that said their disk is full. */
+  /** The peers that have reported a full disk. */
   readonly peersFull: Set<NodeId> = new Set();
   storageFull = false;
   /** False while this region may be a rebuilt one that lacks its data; see `admin/synchronization.ts`. */
   isSynchronized = true;
-  /** Records of snapshots, to other nodes. */
+  /** The bytes of snapshot records sent to other nodes. */
   snapshotBytesSent = 0;
-  /** How often this node was elected, and how long its entries took to be applied since. */
+  /** How often this node was elected, and how long the entries that it proposed as a leader took to be applied. */
   electionsWon = 0;
   readonly commitLatency: Latency = new Latency();
   readonly clocks: Clocks = new Clocks(this);
   readonly roundTrips: RoundTrips = new RoundTrips(this);
   readonly otherWriters: OtherWriters = new OtherWriters(this);
   readonly link: LinkOutbox = new LinkOutbox();
-  /** The members of this region with their addresses, which other regions are told. */
+  /** The members of this region with their addresses, as announced to other regions. */
   nodes: RegionDirectoryEntry['nodes'] = [];
   #responseBytes = 0;
   #messages: Map<NodeId, PeerMessage[]> = new Map();
   #answers: { handle: RequestHandle; answer: Answer }[] = [];
-  /** In order of batch. */
+  /** The effects that wait for durability, in batch order. */
   #waiting: Waiting[] = [];
   #durable = 0;
   readonly #deadlines: Map<number, (() => void)[]> = new Map();
@@ -108,12 +109,12 @@ export class Turn {
     this.#responseBytes = 0;
   }
 
-  /** Counts a response with a listing or a page of a watch. */
+  /** Charges a listing or a page of a watch to this turn's response budget. */
   countResponse(bytes: number): void {
     this.#responseBytes += responseOverheadBytes + bytes;
   }
 
-  /** False: further listings and pages wait for the next turn. */
+  /** False if further listings and pages must wait for the next turn. */
   get mayRespond(): boolean {
     return this.#responseBytes < responseBytesMax;
   }
@@ -126,7 +127,7 @@ export class Turn {
     else messages.push(message);
   }
 
-  /** A connection may outlast a process that stands still by many seconds. */
+  /** Also consults gossip, because the connection to a stalled process can stay open for many seconds. */
   canReach(node: NodeId): boolean {
     return this.connected.has(node) && this.dead?.has(node) !== true;
   }
@@ -135,7 +136,10 @@ export class Turn {
     this.#answers.push({ handle, answer });
   }
 
-  /** Hands `effect` back once all that was put into the store until now is durable; at once if it is. */
+  /**
+   * Passes `effect` to `waiter` once all earlier `put` and `delete` calls are durable, or immediately if they already
+   * are.
+   */
   whenDurable<Effect>(waiter: DiskWaiter<Effect>, effect: Effect): void {
     const batch = this.store.hasBatch ? this.store.nextBatchId : this.store.nextBatchId - 1;
     if (batch <= this.#durable) waiter.durable(effect);
@@ -151,7 +155,10 @@ export class Turn {
     for (const { waiter, effect } of this.#waiting.splice(0, done)) waiter.durable(effect);
   }
 
-  /** Runs `run` in the first tick at or after `atMs` on the monotonic clock. Cannot be taken back; `run` looks itself. */
+  /**
+   * Calls `run` in the first tick at or after `atMs` on the monotonic clock. Timers cannot be canceled, so `run` must
+   * check whether it is still needed.
+   */
   at(atMs: number, run: () => void): void {
     const slot = Math.max(this.#slotOf(atMs) + 1, this.#deadlineSlot + 1);
     const runs = this.#deadlines.get(slot);
@@ -176,7 +183,7 @@ export class Turn {
       return;
     }
     if (now - this.#deadlineSlot > this.#deadlines.size + 1_000) {
-      // After a long pause: fewer slots are in use than have passed.
+      // After a long pause, visit only the occupied slots, which are fewer than the elapsed ones.
       const due = [...this.#deadlines.keys()].filter((slot) => slot <= now).sort((a, b) => a - b);
       this.#deadlineSlot = now;
       for (const slot of due) this.#runSlot(slot);

@@ -6,14 +6,17 @@ interface Refusal {
   readonly detail: string;
 }
 
-/** As many as the access rules of one caller can name in practice. */
+/** The most prefixes in `within`. This is as many as one caller's access rules can list in practice. */
 const withinMax = 10_000;
 
 export function usesSelectFields({ end, orStale, lastChange, filtered, within }: RangeOperation): boolean {
   return (end ?? orStale ?? lastChange ?? filtered ?? within) !== undefined;
 }
 
-/** Checks a `changes`, or a `range` with `select`. The caller checks a single key. */
+/**
+ * Validates a `changes`, or a `range` with `select`. If the operation names a single key, the caller validates that
+ * key.
+ */
 export function refusalOfIntervalOperation(operation: RangeOperation | ChangesOperation): Refusal | null {
   const { key, end, within } = operation;
   const isPrefix = operation.kind === 'range' && operation.prefix;

@@ -20,7 +20,10 @@ import { refusalOfBound } from './validate-intervals.ts';
 
 const { stepsMax, depthMax, requestBytesMax } = programLimits;
 
-/** Why a program cannot be served; null if it can. Every replica must be able to encode and apply what passes here (I18). */
+/**
+ * Returns why a program is invalid, or null if it is valid. Every replica must be able to encode and apply a program
+ * that passes (I18).
+ */
 export function refusalOfProgram({ steps, consistent }: ProgramOperation, limits: ReplicaLimits): Refusal | null {
   const refusal = new ProgramCheck(limits).steps(steps, 0);
   if (refusal !== null || consistent || !programWrites(steps)) return refusal;

@@ -23,7 +23,7 @@ import { isVersion } from '../state/transactions/txn-layout.ts';
 
 export { beyond, refusalOfLease, type Refusal };
 
-/** Why `operation` cannot be served as it is; null: it can. */
+/** Validates an operation's fields against the limits. Returns the error, or null if the operation is valid. */
 export function refusalOf(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
   return (
     ('message' in operation ? refusalOfMessage(operation.message) : null) ??
@@ -226,7 +226,7 @@ function refusalOfChange(change: ValueChange, limits: ReplicaLimits): Refusal | 
   return bytesIn(change).reduce<Refusal | null>((found, bytes) => found ?? refusalOfValue(bytes, limits), null);
 }
 
-/** Of numbers: the smallest that is one. */
+/** The minimum value for each numeric kind of field. */
 const leastOf: Partial<Record<keyof FieldKinds, number>> = { integer: Number.NEGATIVE_INFINITY, count: 0, amount: 1 };
 
 function fieldsOf(change: ValueChange): readonly (readonly [string, keyof FieldKinds])[] {

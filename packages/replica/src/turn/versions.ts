@@ -12,14 +12,17 @@ import type { StagedStore } from '../store/staged-store.ts';
 import { announcementLayout, type Lineage } from './announcement.ts';
 import type { ReplicaOptions } from './replica-api.ts';
 
-/** What this node knows of its own region's versions. It stores the cluster version and the lineage outside the replicated state. */
+/**
+ * Tracks the versions of this node's region. It stores the cluster version and the lineage outside the replicated
+ * state.
+ */
 export class Versions {
   /**
    * The highest cluster version that this node has decided, or has in a log or a state. It rises before the entry is committed, so that
    * no peer of an earlier release receives the entry.
    */
   cluster: ClusterVersion;
-  /** Undefined on a node that joins, until a peer has told it. `upgraded` is final. */
+  /** Undefined on a joining node until a peer has reported it. `upgraded` is final. */
   lineage: Lineage | undefined;
   /** Counts the changes of the two fields above. */
   changeCount = 0;
@@ -48,7 +51,10 @@ export class Versions {
     this.#save();
   }
 
-  /** A node or region of an earlier release, or one that has met such a node, belongs to this cluster. */
+  /**
+   * Records that this cluster has a node or region that runs an earlier release, or that has been connected to such a
+   * node.
+   */
   markUpgraded(): void {
     if (this.cluster.release < currentRelease) this.#setLineage('upgraded');
   }
@@ -80,7 +86,7 @@ export class Versions {
     return (this.#releases.get(node) ?? currentRelease) < this.cluster.release;
   }
 
-  /** A replaced node takes itself for a founder, so the region is new only if a majority of the voters says so. */
+  /** A replaced node considers itself a founder, so the region is new only if a majority of the voters reports that. */
   lineageOfRegion(voters: readonly NodeId[]): Lineage | undefined {
     if (this.lineage !== 'new') return this.lineage;
     const agreeing = voters.filter((node) => node === this.#own || this.#newPeers.has(node));

@@ -6,12 +6,12 @@ import type { Voter, VoterProposal, VoterRecord, VoterSet } from '../state/regio
  * its record, and derives its next record from the ones that it has received. A record stays true when it is late, lost or repeated.
  */
 
-/** What a region knows when it takes a step. */
+/** The inputs of one step of a region, in addition to its own record. */
 export interface AgreementView {
   readonly region: RegionId;
   /** The records that other regions have sent recently. */
   readonly others: ReadonlyMap<RegionId, VoterRecord>;
-  /** The voters that this region wants next; null: it wants no change. */
+  /** The voters that this region wants next, or null if it wants no change. */
   readonly wanted: readonly Voter[] | null;
   /** False while a ballot may still be making progress. */
   readonly mayBeginBallot: boolean;
@@ -50,8 +50,9 @@ export function mayVote(region: RegionId, record: VoterRecord): boolean {
 }
 
 /**
- * How many counting regions a voter must hear from to catch up. A newcomer needs enough of the others to meet every majority of the
- * previous set. Any other voter needs a majority of the current set, which may include itself.
+ * The number of counting regions from which a voter needs reports to catch up. A new voter needs enough of the others
+ * to intersect every majority of the previous set. Any other voter needs a majority of the current set, which may
+ * include itself.
  */
 export function catchUpQuorum(region: RegionId, record: VoterRecord): number {
   const { length } = record.set.voters;

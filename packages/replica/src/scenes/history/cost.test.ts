@@ -53,7 +53,7 @@ class Counted {
     log.flush();
   }
 
-  /** Returns what was written since the last call. */
+  /** Saves the state, and returns the amount written since the last call. */
   save(): { records: number; bytes: number } {
     this.#state.save();
     this.#store.promoteDeferred();

@@ -88,7 +88,7 @@ it.each([
   ['was evicted', true],
 ])('a region that %s erases what was purged meanwhile', (_, isEvicted) => {
   const { world, at, converge } = started({ nodes: [1, 1], limits: { regionLogBytesMax: 256 } });
-  // More keys than one page of purges holds.
+  // The purges of these keys do not fit into one page.
   const keys = Array.from({ length: 130 }, (_, i) => `k${i}`);
   for (const key of keys) at('r2')(set(key, 'secret'));
   converge();

@@ -87,7 +87,7 @@ const writes: fc.Arbitrary<Writes> = fc.oneof(
     weight: 9,
     arbitrary: fc.uniqueArray(fc.tuple(key, value), { minLength: 1, maxLength: 4, selector: ([one]) => one }),
   },
-  // More keys than one slice reads.
+  // These are more keys than a read visits in one step.
   {
     weight: 1,
     arbitrary: fc
@@ -113,7 +113,7 @@ const rounds = <T extends object>(extra: fc.Arbitrary<T>) =>
     maxLength: 12,
   });
 
-/** Tombstones go quickly, and every turn has time for one slice only. */
+/** A region that collects tombstones quickly, and whose turns have time for only one step of a read. */
 function slowRegion(): ReturnType<typeof withRevisions> {
   const region = withRevisions({
     nodeCount: 1,

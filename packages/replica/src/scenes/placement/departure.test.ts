@@ -10,7 +10,7 @@ it('what a node acknowledged before it emptied its folder does not count for it 
   const world = region({ nodeCount: 4, replication: 3, timing: { replaceAfterMs: 1_000 } });
   const isHere = (name: string): boolean => world.replica(name).partitionsForTests[partition]!.isHere;
   world.until(() => world.names.filter(isHere).length === 3 && world.leader(partition) !== null, 60_000);
-  // Leaders have moved to where they stay.
+  // Wait until leadership has settled.
   world.run(20_000);
   const leader = world.awaitLeader(partition);
   const gone = world.names.find((name) => name !== leader && isHere(name))!;
@@ -27,12 +27,12 @@ it('what a node acknowledged before it emptied its folder does not count for it 
   world.passes = () => true;
   world.crash(gone);
   world.until(() => !votersOf(world, leader).includes(gone), 60_000, 'another holder');
-  // Partition 0 commits nothing meanwhile, or it could give the partition back before the node has left.
+  // Stop partition 0 from committing, or it could reassign the partition to the node before the node has left.
   world.passes = (_, to, message) =>
     to === gone || message.kind !== 'raft' || message.partition !== 0 || message.message.kind !== 'append';
   world.start(gone);
   world.until(() => !isHere(gone), 60_000, 'an empty folder');
-  // It takes nothing in, so that whatever the leader counts for it is of before.
+  // The node receives no snapshot, so any progress that the leader records for it stems from its earlier membership.
   world.passes = (_, to, { kind }) => to !== gone || kind !== 'chunk';
   world.until(() => membersOf(world, leader).includes(gone), 60_000, 'that it is wanted again');
   world.linkEvent(leader, (replica, now) => replica.receive(nodeId(gone), said!, now));

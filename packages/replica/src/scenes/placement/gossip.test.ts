@@ -8,7 +8,7 @@ const isHere = (world: World, name: string): boolean => world.replica(name).part
 function placed(): World {
   const world = region({ nodeCount: 7, replication: 3, timing: { replaceAfterMs: 3_000 } });
   world.until(() => world.names.filter((name) => isHere(world, name)).length === 3, 60_000);
-  // Leaders have moved to where they stay.
+  // Wait until leadership has settled.
   world.run(12_000);
   return world;
 }

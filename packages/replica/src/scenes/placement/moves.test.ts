@@ -18,7 +18,7 @@ function specOf(node: string): MemberSpec {
   };
 }
 
-/** Three nodes hold everything; three more wait to be taken in. */
+/** Three nodes host all partitions, and three more wait to be added as members. */
 function grown(options: Partial<WorldOptions> = {}): World {
   const world = new World({
     nodeCount: 6,
@@ -48,7 +48,7 @@ function addAll(world: World): void {
     const added = world.call('n1', { kind: 'changeMembers', add: [specOf(node)], remove: [] });
     expect(world.settle(added).kind).toBe('done');
   }
-  // Each has its share.
+  // Wait until the partitions are spread over all nodes.
   world.until(
     () => world.names.every((name) => heldBy(world, name) < partitionCount) && isSpread(world),
     60_000,
@@ -191,14 +191,15 @@ describe('a node that gets a partition back before it has let go of its copy', (
   it('serves nothing from that copy until it votes again: it has missed what was written meanwhile', () => {
     const world = grown();
     for (const key of keys) world.settle(world.call('n1', set(key, 'old')));
-    // Nobody hears that it wants to leave, so its copies stay.
+    // Drop n1's requests to leave, so that it keeps its replicas.
     const isLeave = (from: string, { kind }: PeerMessage): boolean => from === 'n1' && kind === 'leave';
     world.passes = (from, _, message) => !isLeave(from, message);
     for (const node of ['n4', 'n5', 'n6'])
       world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf(node)], remove: [] }));
     world.until(() => awayFrom(world, 'n1') === 5, 60_000, 'its share to be elsewhere');
     const given = keys.filter((key) => !votesIn(world, 'n1', key));
-    // Of its partitions it hears that they are to be its own again, and nothing else.
+    // n1 receives Raft messages only for partition 0, so it learns only that its former partitions are assigned to it
+    // again.
     world.passes = (from, to, message) =>
       !isLeave(from, message) && (to !== 'n1' || message.kind !== 'raft' || message.partition === 0);
     world.call('n2', { kind: 'changeMembers', add: [], remove: ['n4', 'n5', 'n6'].map((name) => nodeId(name)) });
@@ -211,7 +212,7 @@ describe('a node that gets a partition back before it has let go of its copy', (
   });
 });
 
-/** How many partitions the node has others serve. */
+/** The number of partitions whose requests the node forwards to other nodes. */
 function awayFrom(world: World, name: string): number {
   return world.replica(name).metrics()['partitions_elsewhere'] ?? 0;
 }

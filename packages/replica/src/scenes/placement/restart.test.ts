@@ -5,7 +5,7 @@ import { get, set, valueOf } from '../../testing/world.ts';
 it('a node that starts with the old copy of a partition which has moved away does not read from it', () => {
   const world = region({ replication: 1 });
   world.settle(world.call('n1', set(k1, 'old')));
-  // It cannot tell the leader that it wants to leave, and keeps what it has.
+  // Drop the requests to leave, so that a departing node keeps its replica.
   world.passes = (_, __, message) => message.kind !== 'leave';
   const voters = (): readonly string[] => world.replica(world.leader(1) ?? 'n1').status().partitions[1]?.voters ?? [];
   world.until(() => world.leader(1) !== null && voters().length === 1, 60_000);

@@ -5,13 +5,13 @@ import { get, set, valueOf, type World, type WorldOptions } from '../../testing/
 const holdersOf = (world: World, partition: number): string[] =>
   world.names.filter((name) => world.isUp(name) && world.replica(name).partitionsForTests[partition]!.isHere);
 
-/** Partition 0 is on all of four nodes, and each of the others on one. */
+/** A region of four nodes. Partition 0 is on all of them, and every other partition has one replica. */
 function placed(options: WorldOptions = {}): World {
   const world = region({ nodeCount: 4, replication: 1, ...options });
   const others = Array.from({ length: partitionCount - 1 }, (_, i) => i + 1);
   world.until(() => others.every((id) => holdersOf(world, id).length === 1 && world.leader(id) !== null), 60_000);
   world.run(1_500);
-  // All have said that they know such transactions, and this one notes it.
+  // All nodes have announced support for cross-partition transactions, and this first transaction records that.
   expect(world.settle(world.call('n1', read(k1, k2)))).toMatchObject({ outcome: 'applied' });
   world.run(100);
   return world;

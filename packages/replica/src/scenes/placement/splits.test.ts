@@ -85,7 +85,7 @@ describe('a partition that splits', () => {
     );
     const at = world.awaitLeader();
     world.until(() => world.replica(at).status().peers.length === 1);
-    // Nobody splits while a member is away.
+    // A split is refused while a member is down.
     expect(split(world, 2, at)).toMatchObject({ code: 'UPGRADE_FIRST' });
     world.linkEvent(at, (replica) =>
       replica.partitionsForTests[0]!.proposals.proposeOwn({ kind: 'partitionsWanted', count: 2 }),
@@ -177,7 +177,7 @@ describe('a split and what else goes wrong', () => {
     const a = world.awaitLeader();
     const [b, c] = world.names.filter((name) => name !== a) as unknown as [string, string];
     const hasSplit = (name: string): boolean => world.replica(name).partitionsForTests.length === 2;
-    // c lags; b acknowledges the entry that splits, and hears no more.
+    // Node c lags. Node b acknowledges the split entry, and then receives nothing more.
     world.passes = (_, to) => to !== c;
     for (let i = 0; i < 30; i++) ask(world, a, set(stays, `${i}`));
     world.call(a, { kind: 'splitPartitions', count: 2 }, { client: 'operator' });

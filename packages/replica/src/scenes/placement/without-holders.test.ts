@@ -7,7 +7,7 @@ import { get, set, swap, valueOf, type World, type WorldOptions } from '../../te
 const partition = 1;
 const others = Array.from({ length: partitionCount - 1 }, (_, i) => i + 1);
 
-/** Seven nodes, of which three hold the partition of `k1`. */
+/** A region of seven nodes, three of which host the partition of `k1`. */
 function placed(options: WorldOptions = {}): { world: World; holders: string[]; rest: string[] } {
   const world = region({ nodeCount: 7, replication: 3, ...options });
   const holdersOf = (id: number): string[] =>
@@ -18,7 +18,7 @@ function placed(options: WorldOptions = {}): { world: World; holders: string[]; 
   return { world, holders, rest: world.names.filter((name) => !holders.includes(name)) };
 }
 
-/** How many hints each of them has, in memory and, after a restart, on its disk. */
+/** The number of hints that each node has in memory, which after a restart equals the number on its disk. */
 function kept(world: World, names: readonly string[]): number[] {
   return names.map((name) => world.replica(name).partitionsForTests[partition]!.pending.count);
 }
@@ -86,13 +86,14 @@ describe('a region in which all holders of a partition are away', () => {
     expect(before).toMatchObject({ outcome: 'applied' });
     world.until(() => kept(world, world.names).every((count) => count === 0), 5_000, 'no hints');
     world.run(200);
-    // Nor are they on the disks.
+    // The hints are gone from the disks too.
     crashAll(world, rest);
     startAll(world, rest);
     expect(kept(world, rest)).toEqual(rest.map(() => 0));
   });
 
-  // The others are about to leave the group, have not heard that they do, or have just forgotten what they held.
+  // Depending on the delay, the other nodes are about to leave the group, have not yet learned that they must, or have
+  // just deleted their replicas.
   it.each([10, 60, 150, 250, 400])('does so %i ms after it has moved to the holders', (ms) => {
     for (const seed of [3, 5, 7]) {
       const world = region({ nodeCount: 7, replication: 3, seed });
@@ -188,7 +189,7 @@ describe('a region in which all holders of a partition are away', () => {
     world.crash(other);
     world.settle(world.call(holder, set(k1, 'two', false)));
     world.until(() => kept(world, keepers).every((count) => count === 1));
-    // From now on they know only who accepted it.
+    // After a restart, the hint nodes know only which node accepted the write.
     crashAll(world, keepers);
     startAll(world, [...keepers, other]);
     world.passes = (_, to, { kind }) => kind !== 'push' || to !== other;
@@ -198,7 +199,7 @@ describe('a region in which all holders of a partition are away', () => {
   it('says nothing of a key that nobody there was handed, and answers once a holder is back', () => {
     const { world, holders, rest } = placed();
     world.settle(world.call(rest[0]!, set(k1, 'before')));
-    // Until it is on the disks that it was applied.
+    // Wait until the applied state is saved.
     world.run(200);
     crashAll(world, holders);
     expect(world.settle(world.call(rest[0]!, get(k1, false), { timeoutMs: 500 }))).toMatchObject({
@@ -279,7 +280,7 @@ describe('a region in which all holders of a partition are away', () => {
     crashAll(world, holders);
     world.settle(world.call(rest[0]!, set(k1, 'kept', false)));
     const [first, second, third] = holders as [string, string, string];
-    // With two of three, the group moves to nodes that can be counted on.
+    // With two of three replicas, the group has a quorum and moves to available nodes.
     startAll(world, [first, second]);
     const voters = (): readonly string[] =>
       world.replica(world.leader(partition) ?? first).status().partitions[partition]?.voters ?? [];

@@ -15,7 +15,7 @@ function copiesOf(world: World, name: string): number | undefined {
   return world.replica(name).partitionsForTests[0]!.state.placement.table()?.copies;
 }
 
-/** Who holds each partition but the first, once all are where they are to be and nothing moves. */
+/** Waits until placement has settled, and returns the nodes that host each partition except partition 0. */
 function holders(world: World, copies = copiesOf(world, 'n1')): string[][] {
   const found = (): string[][] =>
     Array.from({ length: partitionCount - 1 }, (_, i) =>

@@ -13,7 +13,7 @@ it('I11: a region that is added late, and reads an old set in the log of the lin
   const kept = new Map(Array.from(world.logs, ([log, batches]) => [log, [...batches]]));
   world.ask('r1', del('k'));
   world.until(() => !hasRecord(world, 'r1', 'k') && !hasRecord(world, 'r2', 'k'));
-  // The link has lost the delete.
+  // Restore the link's logs to their earlier contents, which lack the delete.
   for (const [log, batches] of kept) world.logs.set(log, batches);
   world.ask('r3', set('own', '1'));
   world.passes = (_from, to, { kind }) => to !== 'r3' || kind !== 'trimmed' || hasRecord(world, 'r3', 'k');

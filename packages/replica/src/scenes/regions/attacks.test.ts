@@ -7,7 +7,7 @@ import { del, hasRecord, only, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
 
-// Executions that somebody found who had not seen the code.
+// These scenarios come from a black-box review of the design.
 
 const timing = { tombstoneKeepMs: 100 };
 
@@ -40,7 +40,10 @@ it('I11: a region that returns does not bring back what a third region has delet
   for (const region of world.regions) expect([region, valueOf(world.ask(region, get('k')))]).toEqual([region, null]);
 });
 
-/** r1 gets r2's delete of `k` without r3's `writes`, forgets it, and is brought these. */
+/**
+ * r1 receives r2's delete of `k` without r3's `writes`, and collects the tombstone. The writes then reach r1, and the
+ * key must stay deleted.
+ */
 function bringsWhatWasDeleted(writes: readonly Operation[], value: string, read: Operation): void {
   const world = start();
   const shown = (region: string): string | null => {
@@ -49,7 +52,7 @@ function bringsWhatWasDeleted(writes: readonly Operation[], value: string, read:
   };
   world.cut('r1', 'r3');
   let l3 = 0;
-  // what r3 wrote does not come from r2 to r1 for a while
+  // For a while, r2 does not relay r3's log to r1.
   for (const { region, origin } of [...world.world('r3').replica('n1').partitionsForTests][0]!.state.regions.list())
     if (region === 'r3') l3 = origin;
   world.passes = (from, to, m) => !(from === 'r2' && to === 'r1' && m.kind === 'entries' && m.origin === l3);
@@ -77,7 +80,7 @@ it('I11: a region that returns does not bring back what a listed region had dele
   bringsWhatWasDeleted([set('k', '5')], '5', get('k'));
 });
 
-// The delete names the increments as a sum, and the dots that it is made of are not known (state/values/taken-away.ts).
+// The delete refers to the increments as one sum, whose individual dots are unknown (state/values/taken-away.ts).
 it.each([1, 2])(
   'I11: a region that returns does not bring back a counter whose delete came without its %i increments',
   (count) => {
@@ -163,7 +166,7 @@ it('a read that merges views takes no answer to a question of an earlier life, a
   world.awaitLeader();
   world.settle(world.call('n1', set('a', 'of a')));
   world.run(500);
-  // n1 asks for views of `a`; the answers are slow.
+  // n1 requests the other replicas' views of `a`, and their responses are delayed.
   const late: { from: string; message: PeerMessage }[] = [];
   world.passes = (from, to, message) => {
     if (to !== 'n1' || message.kind !== 'replicaView') return true;

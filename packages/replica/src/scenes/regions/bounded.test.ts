@@ -19,7 +19,7 @@ class Shop {
   constructor(options: RegionsOptions = {}) {
     this.world = new RegionsWorld(options);
     this.world.awaitLeaders();
-    // Regions tell each other what they understand.
+    // Let the regions exchange their features.
     this.world.run(2_500);
   }
 
@@ -35,7 +35,7 @@ class Shop {
     return { here: Number(view.regions.find((one) => one.region === region)?.left ?? 0), total: Number(view.total) };
   }
 
-  /** How many of `attempts` sales of one were made. */
+  /** Tries `attempts` times to take 1 from the counter, and returns the number of successes. */
   sell(region: string, attempts: number): number {
     let sold = 0;
     for (let i = 0; i < attempts; i++) if (this.ask(region, change('take', 1)).outcome === 'applied') sold++;

@@ -4,7 +4,7 @@ import { get, set, valueOf } from '../../testing/world.ts';
 
 const count = 600;
 
-/** r1 writes while these regions are cut off from all others. */
+/** r1 writes while the regions in `away` are partitioned from all others. */
 function worldWithout(away: readonly string[]) {
   const world = new RegionsWorld({ nodes: [1, 1, 1] });
   world.awaitLeaders();

@@ -6,8 +6,9 @@ import { del, hasRecord, header, only, update } from '../../testing/evictions.ts
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
-// Where a tombstone is forgotten, a sum leaves out the increments before the delete. Where it is not, it has them, and the reset takes
-// them away. So what is counted afterwards is summed up by itself, as another generation.
+// A region that has collected the tombstone leaves the increments before the delete out of its sum. A region that has
+// not includes them, and the reset subtracts them. Later increments are therefore summed separately, as a new
+// generation.
 it('a counter that is counted again where its tombstone is gone, and where it is not yet, comes to the same', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing: { tombstoneKeepMs: 100 } });
   const add = update('k', { type: 'counter', action: 'add', amount: 1 });
@@ -19,14 +20,14 @@ it('a counter that is counted again where its tombstone is gone, and where it is
   world.run(1_000);
   for (let i = 0; i < 2; i++) world.ask('r2', add);
   world.until(() => world.isConverged());
-  // r3 does not hear how far r1 is, and keeps the tombstone.
+  // r3 does not learn r1's positions, so it keeps the tombstone.
   world.passes = (from, to, m) => !(from === 'r1' && to === 'r3' && m.kind === 'heartbeat');
   world.ask('r2', del('k'));
   world.until(() => !hasRecord(world, 'r1', 'k') && !hasRecord(world, 'r2', 'k'), 30_000, 'collected');
   const l2 = header(world, 'r2').origin;
   world.ask('r2', add);
   world.until(() => header(world, 'r3').origins.get(l2)!.applied === header(world, 'r2').origins.get(l2)!.applied);
-  // r1 sums up to a later write of r2 than r3.
+  // r1's sum covers a later write of r2 than r3's sum does.
   world.passes = (from, to, m) =>
     !(from === 'r1' && to === 'r3' && m.kind === 'heartbeat') &&
     !(to === 'r3' && m.kind === 'entries' && m.origin === l2);
@@ -42,8 +43,9 @@ it('a counter that is counted again where its tombstone is gone, and where it is
 });
 
 /**
- * Counts, deletes and resets at random, with regions that are cut off, and that are not told how far others are, so that some
- * forget a tombstone long before the rest. Each increment has a bit of its own, so that a total tells which of them it holds.
+ * Increments, deletes and resets at random, with network partitions and lost heartbeats, so that some regions collect a
+ * tombstone long before the others. Each increment is a distinct power of two, so a total shows which increments it
+ * includes.
  */
 function countsThrough(seed: number): { readonly totals: readonly bigint[]; readonly expected: bigint } {
   const random = new SeededRandom(seed);
@@ -82,7 +84,7 @@ function countsThrough(seed: number): { readonly totals: readonly bigint[]; read
       if (answer.kind !== 'key' || !answer.valid) throw new Error(`not counted: ${JSON.stringify(answer)}`);
       added |= BigInt(amount);
     } else if (kind < 8) {
-      // Nothing comes between what is seen and the delete.
+      // Isolate the region, so that no increment arrives between the read and the delete.
       only(world);
       world.run(100);
       gone |= totalOf(region);
@@ -104,7 +106,7 @@ function countsThrough(seed: number): { readonly totals: readonly bigint[]; read
   return { totals: world.regions.map(totalOf), expected: added & ~gone };
 }
 
-// `COUNTERS=1-1000` tries these.
+// Set `COUNTERS=1-1000` to run that range of seeds.
 describe('a counter that is counted, deleted and reset again and again', () => {
   const [first = 1, last = 40] = (process.env['COUNTERS'] ?? '1-8').split('-').map(Number);
   it.each(Array.from({ length: last - first + 1 }, (_, index) => first + index))(

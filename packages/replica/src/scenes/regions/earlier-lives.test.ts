@@ -5,7 +5,7 @@ import { allKeys, changes } from '../../testing/intervals.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
-/* I16: the cursors and revisions of an earlier life of a region do not resume in its present one. */
+/* I16: a watch cannot resume from a cursor or revision of an earlier incarnation of its region. */
 
 const watchAll = (cursor: string | null) => ({ kind: 'watch', key: '', prefix: true, cursor }) as const;
 const yearMs = 365 * 24 * 3_600_000;
@@ -16,7 +16,7 @@ function writeMany(world: RegionsWorld, region: string, count: number): void {
   healed(world);
 }
 
-/** The returned function resumes a native watch and a watch by revision from where r1 is now. */
+/** The returned function resumes a native watch and a watch by revision from r1's current position. */
 function markPosition(world: RegionsWorld): () => { reset: string | undefined; end: Answer['kind'] | undefined } {
   const { cursor } = world.ask('r1', watchAll(null)) as WatchAnswer;
   const fromRevision = header(world, 'r1').history.revision + 1;

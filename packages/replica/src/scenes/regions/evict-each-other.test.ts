@@ -10,7 +10,9 @@ const del = (key: string): Operation => ({ kind: 'delete', key, consistent: true
 const timing = { tombstoneKeepMs: 100 };
 const isApplied = (answer: Answer): boolean => answer.kind === 'key' && answer.outcome === 'applied';
 
-/** What is not as it should be. Each key is written once, so there is no conflict to excuse anything. */
+/**
+ * Lists the keys that `region` wrongly has or lacks. Each key is written once, so no conflict can explain a difference.
+ */
 function wrong(world: RegionsWorld, region: string, keys: ReadonlyMap<string, boolean>): string[] {
   return Array.from(keys).flatMap(([key, lives]) => {
     const isThere = isShown(world, region, key);
@@ -22,12 +24,12 @@ function wrong(world: RegionsWorld, region: string, keys: ReadonlyMap<string, bo
 const types = ['register', 'counter', 'set', 'flag'] as const;
 type Type = (typeof types)[number];
 
-/** The type of a key is in its name. */
+/** A key's name encodes its type. */
 function typeOf(key: string): Type {
   return types.find((type) => new RegExp(`^${type}-\\d+$`).test(key)) ?? 'register';
 }
 
-/** There, be it empty. */
+/** True if the key exists, even with an empty value. */
 function isShown(world: RegionsWorld, region: string, key: string): boolean {
   const type = typeOf(key);
   if (type === 'register') return valueOf(world.ask(region, get(key))) !== null;
@@ -35,7 +37,7 @@ function isShown(world: RegionsWorld, region: string, key: string): boolean {
   return answer.kind === 'key' && (answer.view ?? null) !== null;
 }
 
-/** What makes a key. A counter takes two, so that they are summed up. */
+/** The operations that create a key. A counter gets two increments, so that they are merged into a sum. */
 function creations(key: string): readonly Operation[] {
   switch (typeOf(key)) {
     case 'register':
@@ -51,7 +53,7 @@ function creations(key: string): readonly Operation[] {
 
 const names = ['r1', 'r2', 'r3'];
 const pairs = names.flatMap((x) => names.filter((y) => y !== x).map((y) => `${x}${y}`));
-/** All that three regions can do: who evicts whom. */
+/** Every nonempty set of evictions among three regions. `xy` means that x evicts y. */
 const graphs = Array.from({ length: 63 }, (_, index) => pairs.filter((_pair, at) => ((index + 1) >> at) & 1).join(' '));
 
 describe('three regions that are apart and evict each other', () => {
@@ -81,11 +83,14 @@ describe('three regions that are apart and evict each other', () => {
   });
 });
 
-/** Puts regions back to backups. One writes again once its names are its own: see docs/lost-disks.md for what it writes before. */
+/**
+ * Takes and restores backups of regions. A restored region may write again only when it cannot reuse dots. For writes
+ * before that point, see docs/lost-disks.md.
+ */
 class Backups {
   readonly #world: RegionsWorld;
   readonly #taken = new Map<string, ReturnType<World['backup']>>();
-  /** The length that each log had when its region was put back. */
+  /** The length of each region log at the time when its region was restored. */
   readonly #lengths = new Map<number, number>();
 
   constructor(world: RegionsWorld) {
@@ -96,7 +101,7 @@ class Backups {
     this.#taken.set(region, this.#world.world(region).backup('n1'));
   }
 
-  /** Others have all that it has written. */
+  /** Restores the region's backup, after the other regions have received all of its writes. */
   putBack(region: string): void {
     const world = this.#world;
     const backup = this.#taken.get(region);
@@ -117,7 +122,10 @@ class Backups {
   }
 }
 
-/** Cuts, writes, deletes, evictions and backups at random, with frames lost and repeated and logs cut; then all is healed. */
+/**
+ * Runs random partitions, writes, deletes, evictions and restores, with lost and duplicated frames and trimmed logs.
+ * Then heals the network, and returns the violations.
+ */
 function livesThrough(seed: number, used: readonly Type[]): string[] {
   const random = new SeededRandom(seed);
   const below = (end: number): number => random.uint32() % end;
@@ -140,7 +148,7 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
   const keys: Map<string, boolean> = new Map();
   let count = 0;
   const backups = seed % 3 === 0 ? new Backups(world) : null;
-  // From then on they go by names.
+  // An eviction switches the regions to causal-context merge.
   if (backups !== null) world.ask('r1', { kind: 'evictRegion', region: world.regions[1]! });
   const sees = (region: string, key: string): boolean =>
     [...world.world(region).replica('n1').partitionsForTests].some(({ state }) => {
@@ -153,7 +161,7 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
       case 0:
       case 1:
       case 2: {
-        // No number is drawn where there is nothing to choose, so that seeds stay what they are.
+        // Draw no random number when there is only one type, so that existing seeds keep their scenarios.
         const key = used.length === 1 ? `key-${count++}` : `${pick(used)}-${count++}`;
         const made = creations(key).filter((creation) => isApplied(world.ask(region, creation)));
         if (made.length === creations(key).length) keys.set(key, true);
@@ -163,7 +171,7 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
         const seen = Array.from(keys).flatMap(([key, lives]) => (lives && sees(region, key) ? [key] : []));
         if (seen.length === 0) return;
         const key = pick(seen);
-        // Of one that was not answered, nothing is known.
+        // The key's state is unknown after a delete that was not acknowledged.
         if (isApplied(world.ask(region, del(key)))) keys.set(key, false);
         else keys.delete(key);
         return;
@@ -177,7 +185,10 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
         backups?.take(region);
     }
   };
-  /** What some region wrote comes to another one from nobody for a while, so that a delete comes without what it deletes. */
+  /**
+   * Blocks one region's log on every route to another region, so that a delete can arrive before the write that it
+   * deletes.
+   */
   const withhold = (): void => {
     const [late, of] = [pick(world.regions), pick(world.regions)];
     world.passes = (_from, to, m) => !(m.kind === 'entries' && to === late && m.region === of);
@@ -197,7 +208,7 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
 }
 
 describe('regions that evict each other again and again', () => {
-  // EVICTIONS=first-last or EVICTIONS=seed runs others: EVICTIONS=1-2000 takes some minutes.
+  // Set `EVICTIONS=first-last` or `EVICTIONS=seed` to run other seeds. `EVICTIONS=1-2000` takes several minutes.
   const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   it.each(seeds)('come together, lose nothing and bring nothing back (I9, I11, I12): seed %i', (seed) => {

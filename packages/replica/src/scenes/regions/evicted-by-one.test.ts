@@ -20,7 +20,7 @@ describe('a region that was evicted in one place while others still took from it
     world.cut('r3', 'r2');
     world.until(() => valueOf(world.ask('r2', get('k'))) === null, 10_000, 'the delete arrives');
     world.run(5_000);
-    // r1 is alone now and evicts r3, which is back at r2.
+    // r1 is isolated and evicts r3, which has reconnected to r2.
     world.heal();
     world.cut('r1', 'r2');
     world.cut('r1', 'r3');
@@ -86,7 +86,7 @@ describe('a region that comes back to one region first', () => {
     world.ask('r1', { kind: 'evictRegion', region: world.regions[1]! });
     world.ask('r1', set('other', 'x'));
     world.run(1_000);
-    // r2 has been told which keys differ: `k` does not. It gets no further for a while.
+    // r2 receives the digests, in which `k` does not differ. Its anti-entropy run then stalls for a while.
     let isTold = false;
     world.passes = (_, __, { kind }) => {
       isTold ||= kind === 'digests';
@@ -96,7 +96,7 @@ describe('a region that comes back to one region first', () => {
     world.until(() => isTold, 10_000, 'the sums are told');
     world.ask('r1', set('k', '2'));
     world.ask('r1', del('k'));
-    // What would tell r2 of the delete is not kept either.
+    // Write enough to trim the delete from r1's log, so that r2 cannot learn of it there either.
     for (let i = 0; i < 20; i++) world.ask('r1', set('other', 'x'.repeat(100)));
     world.run(3_000);
     expect(hasRecord(world, 'r1', 'k')).toBe(true);
@@ -138,7 +138,7 @@ function regionsWithKey(): RegionsWorld {
   return world;
 }
 
-/** r1 evicts r3 and takes it back in; nobody else hears of it. */
+/** r1 evicts r3 and readmits it, without any other region noticing. */
 function backToFirst(world: RegionsWorld): void {
   only(world);
   world.ask('r1', { kind: 'evictRegion', region: world.regions[2]! });

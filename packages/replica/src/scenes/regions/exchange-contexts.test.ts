@@ -5,9 +5,10 @@ import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
 /*
- * No region is evicted. A digest tells of a set's living dots and its last stamp, and not of its context. Two regions whose sets are
- * equal so far skip the key in a state exchange, and the one that asked takes positions and context over: it has applied the removal
- * of b then, and b's key has not heard of it. With the state of a third region, b comes (back), and no log brings its removal again.
+ * The scenario that these tests guard against, with no region evicted: a digest covers a set's live dots and latest
+ * timestamp, but not its causal context. Anti-entropy therefore skips a key whose sets match in those respects, and the
+ * requesting region adopts the other's positions and context. The removal of b then counts as applied, although the
+ * key's record lacks it. Anti-entropy with a third region brings b back, and no log delivers the removal again.
  */
 
 const removeElement = (key: string, element: string): ReturnType<typeof update> =>
@@ -17,7 +18,7 @@ function applied(world: RegionsWorld, at: string, of: string): number {
   return header(world, at).origins.get(header(world, of).origin)?.applied ?? 0;
 }
 
-/** So much that its log is cut. */
+/** Writes enough to make the region trim its log. */
 function writeMuch(world: RegionsWorld, region: string): void {
   for (let count = 0; count < 40; count++) world.ask(region, set(`much-${region}-${count}`, 'x'.repeat(200)));
   world.run(3_000);
@@ -35,22 +36,22 @@ function skipped(): RegionsWorld {
   world.ask('r1', addElement('k', 'a'));
   world.until(() => world.isConverged());
   world.run(1_000);
-  // b comes to r3 alone.
+  // Only r3 receives b.
   world.passes = (_from, to, m) => !(m.kind === 'entries' && m.region === 'r1' && to === 'r2');
   world.ask('r1', addElement('k', 'b'));
   world.until(() => elements(world, 'r3')?.join() === 'a,b');
-  // Its removal comes to nobody. r2 adds c, so that the last stamp is the same with all.
+  // No region receives the removal of b. r2 adds c, so that the latest timestamp is the same in all regions.
   world.passes = (_from, _to, m) => m.kind !== 'trimmed' && !(m.kind === 'entries' && m.region === 'r1');
   world.ask('r1', removeElement('k', 'b'));
   world.ask('r2', addElement('k', 'c'));
   world.until(() => elements(world, 'r1')?.join() === 'a,c' && elements(world, 'r3')?.join() === 'a,b,c');
-  // r1's log is cut, so r2 takes its state; of k both hold a and c.
+  // r1's log is trimmed, so r2 runs anti-entropy with r1. In both regions, `k` contains a and c.
   writeMuch(world, 'r1');
   only(world, 'r1r2');
   world.passes = (_from, _to, m) => !(m.kind === 'entries' && m.region === 'r1');
   world.until(() => applied(world, 'r2', 'r1') === applied(world, 'r1', 'r1'), 30_000, 'r2 has the state of r1');
   expect(elements(world, 'r2')).toEqual(['a', 'c']);
-  // r3's log is cut, so r2 takes its state.
+  // r3's log is trimmed, so r2 runs anti-entropy with r3.
   only(world);
   writeMuch(world, 'r3');
   only(world, 'r2r3');
@@ -64,11 +65,11 @@ it('I11, I13: what a region has applied the removal of does not show there with 
 
 it('I11: nor does it come back everywhere', () => {
   const world = skipped();
-  // r1, which has removed b, deletes the rest: nothing of k was ever written again.
+  // r1, which has removed b, deletes the rest of `k`. Nothing writes to `k` afterwards.
   world.ask('r1', del('k'));
   world.passes = () => true;
   world.heal();
-  // Looked at now and then: to compare all that the regions hold takes longer than the milliseconds in between.
+  // Check only every 100 ms, because comparing the regions costs more than simulating that time.
   for (let ms = 0; ms < 30_000 && !world.isConverged(); ms += 100) world.run(100);
   world.run(10_000);
   expect([world.isConverged(), ...world.regions.map((region) => elements(world, region))]).toEqual([

@@ -4,7 +4,10 @@ import { addElement, del, elements, evict, hasRecord, header, healed, only } fro
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
-/* While a region merges the values of another one, page by page, its state is ahead of its log positions. No region is evicted. */
+/*
+ * While a region merges another region's values page by page, its state is ahead of its log positions. No region is
+ * evicted.
+ */
 
 function applied(world: RegionsWorld, at: string, of: string): number {
   return header(world, at).origins.get(header(world, of).origin)?.applied ?? 0;
@@ -28,12 +31,12 @@ function half(): RegionsWorld {
   world.ask('r1', addElement('k', 'a'));
   world.until(() => world.isConverged());
   world.run(1_000);
-  // r1 and r4 have all that r2 writes, r3 has to take r2's state for it. r2 writes no more.
+  // r1 and r4 receive r2's whole log, whereas r3 needs anti-entropy for it. These are r2's last writes.
   world.passes = (_from, to, m) =>
     !(to === 'r3' && (m.kind === 'trimmed' || (m.kind === 'entries' && m.region === 'r2')));
   writeMuch(world, 'r2');
   expect(['r1', 'r4'].map((at) => applied(world, at, 'r2'))).toEqual([41, 41]);
-  // r1 deletes k, and writes more than its log may hold, and than fits into one page.
+  // r1 deletes `k`, and then writes more than fits into its log or into one page.
   only(world, 'r2r3', 'r2r4', 'r3r4');
   world.ask('r1', del('k'));
   for (let count = 0; count < 15; count++) world.ask('r1', set(`x${count}`, 'x'.repeat(100_000)));
@@ -54,7 +57,7 @@ it('I11: a tombstone that comes with a state which is half merged waits for the 
   world.until(() => applied(world, 'r3', 'r2') === 41, 30_000, 'r3 has the state of r2');
   world.run(3_000);
   expect(elements(world, 'r3')).toBeNull();
-  // r4 has not heard of the delete. r3 takes its state.
+  // r4 has not received the delete. r3 runs anti-entropy with r4.
   only(world);
   writeMuch(world, 'r4');
   only(world, 'r3r4');
@@ -64,7 +67,7 @@ it('I11: a tombstone that comes with a state which is half merged waits for the 
 
 const read = { kind: 'read', key: 'k', type: 'set', consistent: true } as const;
 
-/** Returns a function that reads `k` for a session which has seen all that `region` shows now. */
+/** Returns a function that reads `k` in a session that has seen the current state of `region`. */
 function sessionAt(world: RegionsWorld, region: string): (at: string) => Answer {
   expect(elements(world, region)).toBeNull();
   const { positions } = world.world(region).replica('n1').seen().partitions[0]!;

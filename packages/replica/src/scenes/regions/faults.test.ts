@@ -184,7 +184,7 @@ describe('faults of a region', () => {
       expect(world.settle(world.call(leader, set('k', value)))).toMatchObject({ outcome: 'applied' });
       expect(valueOf(world.settle(world.call(full, get('k')), 1_000))).toBe(value);
     }
-    // Whoever leads next is asked.
+    // The node forwards the read to the next leader.
     world.crash(leader);
     const read = world.call(full, get('k'));
     world.run(100);
@@ -204,7 +204,7 @@ describe('faults of a region', () => {
       world.replica(full).setStorageFull(true, { wallMs: 0, monoMs: world.nowMs });
     };
     fill();
-    // The leader cannot confirm that it leads, until the node has been started again and asks for something else.
+    // The leader cannot confirm its leadership until the node has restarted and requested another key.
     let passes = false;
     world.passes = (_, to, { kind }) => passes || to !== leader || kind === 'readAsk';
     world.call(full, get('a'));
@@ -246,7 +246,7 @@ describe('faults of a region', () => {
       expect(valueOf(world.settle(world.call(full, get(key, false))))).toBe(value);
     }
     expect(list()).toMatchObject({ entries: [{ key: 'k', value: utf8Encode('1') }] });
-    // Once there is room the own state counts again.
+    // Once the disk has space, the node reads its own state again.
     world.passes = () => true;
     world.hangDisk(full, false);
     world.replica(full).setStorageFull(false, { wallMs: 0, monoMs: world.nowMs });

@@ -85,7 +85,7 @@ it('no tombstone waits for a log of an evicted region of which nothing was appli
   only(world);
   world.ask('r2', set('k', 'x'));
   world.ask('r2', del('k'));
-  // More than one answer holds.
+  // These values do not fit into one response.
   for (let i = 0; i < 8; i++) world.ask('r2', set(`large${i}`, 'v'.repeat(200_000)));
   world.run(2_000);
   world.passes = (_from, _to, message) => message.kind !== 'values' || message.values[0]?.key === 'k';

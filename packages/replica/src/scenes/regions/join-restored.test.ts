@@ -7,7 +7,7 @@ import { get, set, valueOf } from '../../testing/world.ts';
 const shown = (world: RegionsWorld, key: string): unknown[] =>
   world.regions.map((region) => valueOf(world.ask(region, get(key))));
 
-/** Takes a backup of r1. The result puts it back, cut off from all others. */
+/** Takes a backup of r1. The returned function restores it, with r1 partitioned from all other regions. */
 function backUp(world: RegionsWorld, restoredAs?: number): () => void {
   const records = world.world('r1').backup('n1');
   return () => {

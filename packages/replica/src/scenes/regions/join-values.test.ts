@@ -50,7 +50,7 @@ it.each([
   world.run(1_000);
   if (isOther) forget(world, 'r1', 'by-r1');
   healed(world);
-  // Not all 100: r2 has handed a part to the account of r1, which is deleted.
+  // Less than 100 may remain, because r2 has transferred a part to r1's share, which was deleted.
   expect([totals(world, 'boundedCounter'), losers(world)]).not.toEqual([[null, null], []]);
 });
 
@@ -68,7 +68,7 @@ it('I11: a counter that has outlived one delete does not bring back what a secon
   world.run(100);
   forget(world, 'r1', 'k');
   healed(world);
-  // null: the sum is in the ledger as a whole.
+  // The total is null if the whole sum went to the conflict ledger.
   expect(['10', null]).toContain(totals(world, 'counter')[0]);
 });
 
@@ -80,7 +80,7 @@ it('I11: a value stays away that was overwritten by one which is deleted, after 
   only(world);
   evict(world, 'r3', 'r1');
   world.ask('r2', set('k', 'y'));
-  // More than one answer holds.
+  // These values do not fit into one response.
   for (let i = 0; i < 8; i++) world.ask('r2', set(`large${i}`, 'v'.repeat(200_000)));
   world.run(2_000);
   world.passes = (_from, to, message) => to !== 'r3' || message.kind !== 'values' || message.values[0]?.key === 'k';

@@ -5,7 +5,7 @@ import { addElement, del, elements, evict, hasRecord, header, meet, only, update
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
-// Executions that somebody found who had not seen the code.
+// These scenarios come from a black-box review of the design.
 
 it('I11: a late entry of an evicted region does not bring back what was deleted, if its key was written again since', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing: { tombstoneKeepMs: 100 } });
@@ -15,7 +15,7 @@ it('I11: a late entry of an evicted region does not bring back what was deleted,
   world.until(() => world.isConverged());
   world.cut('r1', 'r3');
   const l3 = header(world, 'r3').origin;
-  // As in the other test of a delete that comes without what it deletes.
+  // r2 does not relay r3's log to r1, so the delete arrives before the write that it deletes.
   world.passes = (from, to, m) => !(from === 'r2' && to === 'r1' && m.kind === 'entries' && m.origin === l3);
   world.ask('r3', addElement('k', 'x'));
   world.until(() => hasRecord(world, 'r2', 'k'), 10_000, 'r2 has it');
@@ -54,7 +54,7 @@ it('I11: of a delete that comes back and is older than what was collected, other
   world.ask('r1', del('other'));
   world.run(1_000);
   world.until(() => !hasRecord(world, 'r1', 'other'), 20_000, 'collected');
-  // r3 comes back to r1, r4 to r2.
+  // r3 rejoins through r1, and r4 through r2.
   only(world, 'r1r3');
   world.run(15_000);
   only(world, 'r2r4');
@@ -99,7 +99,7 @@ it.each(['set', 'counter', 'multiRegister', 'document'] as const)(
     world.until(() => hasRecord(world, 'r2', 'k'), 10_000, 'r2 has it');
     only(world);
     evict(world, 'r1', 'r2', 'r3');
-    // r3 comes back first, with what it has written.
+    // r3 rejoins first, with its writes.
     only(world, 'r1r3');
     world.until(() => hasRecord(world, 'r1', 'k'), 20_000, 'r1 has it');
     world.until(() => header(world, 'r1').regions.get('r3' as RegionId)!.outSince === null, 20_000, 'r3 counts');
@@ -107,7 +107,7 @@ it.each(['set', 'counter', 'multiRegister', 'document'] as const)(
     world.until(() => ['r1', 'r3'].every((region) => !hasRecord(world, region, 'k')), 60_000, 'collected');
     world.ask('r1', update('k', after[type]));
     const wanted = view('r1');
-    // r2 comes back as well, with what it has of r3's log.
+    // r2 rejoins too, with its copy of r3's log.
     world.heal();
     world.until(() => world.isConverged(), 60_000, 'convergence');
     world.run(3_000);
@@ -116,8 +116,8 @@ it.each(['set', 'counter', 'multiRegister', 'document'] as const)(
 );
 
 /**
- * r3 and r4 are out. r4 writes to `k`; r3 sees that, deletes `k`, and comes back to r1; r4 knows nothing of the delete and
- * comes back to r2. Then all meet.
+ * r3 and r4 are evicted. r4 writes to `k`. r3 sees that write, deletes `k`, and rejoins through r1. r4 has not seen the
+ * delete, and rejoins through r2. Then all regions reconnect.
  */
 function meetsItsDelete(
   writes: readonly ValueChange[],
@@ -140,7 +140,7 @@ function meetsItsDelete(
   const end = header(world, 'r4').origins.get(l4)!.applied;
   world.until(() => header(world, 'r3').origins.get(l4)!.applied === end, 10_000, 'r3 has it');
   world.ask('r3', del('k'));
-  // What is collected over here is later than all of that.
+  // r1 and r2 collect tombstones that are later than all of those writes.
   if (before.length > 0) world.ask('r1', del('k'));
   world.ask('r1', set('other', '1'));
   world.ask('r1', del('other'));

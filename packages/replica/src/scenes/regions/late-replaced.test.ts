@@ -16,11 +16,12 @@ import {
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-// Writes that replaced one another, and come back with evicted regions. Executions that somebody found who had not seen the code.
+// Tests of writes that replaced one another and arrive late, when evicted regions rejoin. The scenarios come from a
+// black-box review of the design.
 
 /**
- * r3 writes to `k`; r2 sees that and deletes `k`; r1, which lacks what r3 wrote, has the delete and forgets it. Then r3 comes back
- * to r1 from an eviction. Answers what the regions show.
+ * r3 writes to `k`, and r2 sees that and deletes `k`. r1 receives the delete without the write, and collects the
+ * tombstone. The evicted r3 then rejoins through r1. Returns the value in each region.
  */
 function shownAfter(type: ValueType, write: (ask: (operation: Operation) => ReturnType<RegionsWorld['ask']>) => void) {
   const world = started(3);
@@ -86,8 +87,8 @@ it.each<[string, ValueType, Operation, (context: string) => Operation]>([
 );
 
 /**
- * r3 and r4 are out. r4 sets `k`; r3 sees that, writes over it, and comes back to r1; r4 has not heard of it, and comes
- * back to r2. What is collected over there is later than all of that.
+ * r3 and r4 are evicted. r4 sets `k`. r3 sees that write, replaces it, and rejoins through r1. r4 has not seen the
+ * replacement, and rejoins through r2. By then, r1 and r2 have collected a tombstone that is later than both writes.
  */
 function meetsWhatCameAfter(after: Operation): RegionsWorld {
   const world = started(4);
@@ -123,7 +124,8 @@ it.each<[string, Operation, string | null]>([
   }
 });
 
-// The delete names the second add alone, which stands in the log of r3. That burns down, and r2 keeps no log for r1.
+// The delete lists only the dot of the second addition, which is in r3's log. r3 is permanently lost, and r2 keeps no
+// log for r1.
 it('I11: a region that returns brings back nothing that was replaced by what was deleted, if the region that replaced it is gone', () => {
   const world = started(3);
   only(world, 'r2r3');
@@ -156,7 +158,7 @@ it('I11: a region that returns brings back nothing that was replaced by what was
 
 it('I12: a register that comes back is not lifted above what replaced it, where its key holds another type', () => {
   const world = started(4);
-  // r2 hears of nothing, and makes the key as a set, later than all that follows.
+  // r2 receives nothing. It creates the key as a set, later than all the writes below.
   only(world, 'r1r3', 'r1r4', 'r3r4');
   world.ask('r1', set('k', 'd'));
   world.until(() => ['r3', 'r4'].every((region) => valueOf(world.ask(region, get('k'))) === 'd'), 10_000, 'd');

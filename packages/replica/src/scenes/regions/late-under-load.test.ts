@@ -61,7 +61,7 @@ it('I9: a key that reappeared in two regions is deleted there once they reach th
   runUnderLoad(world, 6_000);
   expect(shown(world)).toEqual([0, 0, 0]);
 
-  // The comparisons have ended, and took none of the writes in flight for a conflict.
+  // The comparisons have ended, and mistook no write in flight for a conflict.
   expect(world.regions.map((region) => header(world, region).uncompared)).toEqual([undefined, undefined, undefined]);
   for (const region of world.regions)
     expect(world.ask(region, { kind: 'conflicts', prefix: 'busy', limit: 10 })).toMatchObject({ entries: [] });

@@ -63,7 +63,7 @@ describe('what hangs on a lease of a region that is lost', () => {
     world.stopRegion('r1');
     for (const name of world.world('r2').names) {
       const { state, turn } = world.world('r2').replica(name).partitionsForTests[0]!;
-      // The beginning of a set, behind which stands what nobody can read.
+      // The record starts like a set, and the rest of it cannot be decoded.
       turn.store.put(state.keys.user('a set'), Uint8Array.of(0, ...setBegins, 0xff, 0xff));
     }
     evict(world, 'r2', 'r1');
@@ -173,7 +173,7 @@ describe('a region that is only silent', () => {
     world.ask('r2', set('lock', 'r2'));
     world.heal();
     world.until(() => see(world, 'r1', 'lock') === 'r2', 30_000, 'the new holder is seen');
-    // Nobody has freed that one, and its lease lives.
+    // The key `late` survives, because the eviction did not see it and its lease has not expired.
     world.until(() => world.isConverged(), 30_000, 'convergence');
     expect(see(world, 'r2', 'late')).toBe('r1');
   });

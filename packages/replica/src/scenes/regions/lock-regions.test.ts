@@ -39,7 +39,7 @@ function accepting(world: RegionsWorld, key: string): string[] {
   return running.filter((region) => world.ask(region, guardedPut(key)).kind === 'program');
 }
 
-/** Like {@link accepting} after a while, and fails if two regions accept at any time until then. */
+/** Returns {@link accepting} after `forMs`, and fails if two regions accept the key at the same time before then. */
 function acceptingLater(world: RegionsWorld, key: string, forMs = 2_000): string[] {
   for (const endMs = world.nowMs + forMs; world.nowMs < endMs; world.run(20)) {
     const running = world.regions.filter((region) => world.world(region).isUp('n1'));

@@ -9,8 +9,9 @@ function viewOf(answer: Answer): ValueView | null {
 }
 
 /**
- * I9 and I11 against a plain model: random operations in three regions, with cuts, crashes and loss; then everybody holds
- * what the model computes from the acknowledged operations alone (docs/concepts.md).
+ * Checks I9 and I11 against a simple model. Three regions run random operations, with network partitions, crashes and
+ * message loss. Every region must then have the state that the model computes from the acknowledged operations
+ * (docs/concepts.md).
  */
 function run(seed: number, { linkHasLog, partitionCount }: { linkHasLog: boolean; partitionCount: number }): void {
   const random = new SeededRandom(seed);
@@ -62,7 +63,7 @@ function run(seed: number, { linkHasLog, partitionCount }: { linkHasLog: boolean
         break;
       }
       case 2: {
-        // Every element is added once and never removed: add-wins has nothing to decide.
+        // Every element is added once and never removed, so the add-wins rule never applies.
         const element = `e${unique++}`;
         const answer = call({
           kind: 'update',
@@ -84,7 +85,7 @@ function run(seed: number, { linkHasLog, partitionCount }: { linkHasLog: boolean
         break;
       }
       case 4: {
-        // A key of its own, written once, seen everywhere and deleted for good.
+        // This key is unique: it is written once, replicated and permanently deleted.
         const own = `gone-${unique++}`;
         call({ kind: 'set', key: own, value: utf8Encode('x'), consistent: true });
         call({ kind: 'delete', key: own, consistent: true });
@@ -133,7 +134,8 @@ function run(seed: number, { linkHasLog, partitionCount }: { linkHasLog: boolean
     }
     for (const [key, versions] of registers) {
       const answer = world.ask(region, { kind: 'get', key, consistent: true }, { client: 'reader' });
-      // The highest version that was acknowledged: a promotion keeps the stamp it was acknowledged with, or a clamp raises none.
+      // The highest acknowledged version wins. This assumes that promotion never raises a write's acknowledged
+      // timestamp.
       const highest = [...versions.keys()].sort().at(-1) as string;
       expect(answer.kind === 'key' && answer.value !== null && utf8Decode(answer.value), key).toBe(
         versions.get(highest),

@@ -54,7 +54,7 @@ it('I9, I11, I12: two regions that evicted each other, wrote and deleted for a m
   }
   pass(3);
   expect(header(world, 'r1').clusterMs - beganMs).toBeGreaterThan(24 * days * hourMs);
-  // Who deleted a key has no trace of that any more, and no entry.
+  // The region that deleted a key has neither its tombstone nor the log entry any more.
   const isInBoth = (key: string): boolean => world.regions.every((region) => hasRecord(world, region, key));
   expect([...wanted].filter(([key, value]) => value === null && isInBoth(key))).toEqual([]);
   for (const region of world.regions)

@@ -11,7 +11,7 @@ function started(options: RegionsOptions): RegionsWorld {
   return world;
 }
 
-/** How a node of r1 sees r2. */
+/** The status of r2, as a node of r1 reports it. */
 const seenBy = (world: RegionsWorld, node = 'n1'): RegionStatus => world.world('r1').replica(node).regions()[1]!;
 
 describe('the writes that another region has not confirmed', () => {

@@ -6,21 +6,25 @@ import { addElement, del, header, only } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
-// Regions that write, overwrite and delete the same few keys, often without having seen each other, and evict each other.
+// A randomized test in which regions write, overwrite and delete the same few keys, often concurrently, and evict each
+// other.
 
 /** A set or a delete that was acknowledged. */
 interface Write {
   readonly id: string;
   readonly region: string;
   readonly key: string;
-  /** null: a delete. */
+  /** Null for a delete. */
   readonly value: string | null;
   stamp: Stamp | null;
-  /** Names of writes that its region showed, or had deleted, when it was made; and what these had seen. */
+  /**
+   * The IDs of the writes that the region showed or had deleted when this write was made, and transitively of those
+   * that they had seen.
+   */
   readonly seen: Set<string>;
-  /** Of a delete: elements that its region showed, under the same key. */
+  /** For a delete, the set elements that its region showed under the same key. */
   readonly elements: readonly string[];
-  /** With those that came while it was under way. */
+  /** Like `elements`, but includes those that arrived while the call was in progress. */
   readonly mayHaveSeen: ReadonlySet<string>;
 }
 
@@ -37,26 +41,26 @@ function draw(seed: number): Drawn {
 
 const nameOf = ({ replica, sequence }: Dot): string => `${replica}:${sequence}`;
 
-/** Of a receipt: `region:partition:replica-sequence`. */
+/** Extracts the dot from a receipt of the form `region:partition:replica-sequence`. */
 function dotIn(receipt: string): string {
   const [replica = '', sequence = ''] = receipt.slice(receipt.lastIndexOf(':') + 1).split('-');
   return `${Number.parseInt(replica, 16)}:${sequence}`;
 }
 
-/** The world, and what its regions were seen to know of registers. */
+/** Records the writes of one run and the registers observed in each region, and checks the final state against them. */
 class Story {
   readonly world: RegionsWorld;
   readonly writes: Map<string, Write> = new Map();
   readonly lines: string[] = [];
-  /** Writes by the dots under which they were found. */
+  /** The writes, by the dots under which they were observed. */
   readonly #byDot: Map<string, Write> = new Map();
-  /** What each region showed of a key last, tombstones included, while its log was that one. */
+  /** The last write that each region showed for a key, including tombstones, and the region's log at that time. */
   readonly #last: Map<string, { readonly log: number; readonly write: Write }> = new Map();
-  /** Elements that were added, each once, by key. */
+  /** The elements added to each key. Each element is added once. */
   readonly added: Map<string, string[]> = new Map();
-  /** Nobody knows whether these took effect. */
+  /** The keys that have a write with an unknown outcome. */
   readonly unsure: Set<string> = new Set();
-  /** Tombstones did not wait for these. */
+  /** The regions that were evicted at some point, so that tombstone collection did not wait for them. */
   readonly evicted: Set<string> = new Set();
   #count = 0;
 
@@ -112,7 +116,7 @@ class Story {
         const write = register && this.writeOf(register);
         if (write === null) continue;
         write.stamp ??= register?.stamp ?? null;
-        // A quorum-less one may have seen others that waited with it.
+        // A quorum-less write may have replaced another pending write.
         const replaced = register?.replaces ? this.#byDot.get(nameOf(register.replaces)) : undefined;
         if (replaced !== undefined && replaced !== write)
           for (const id of [replaced.id, ...replaced.seen]) write.seen.add(id);
@@ -122,7 +126,7 @@ class Story {
     }
   }
 
-  /** What `region` knows of `key`; it may have forgotten a delete. */
+  /** The latest write of `key` that `region` has seen, even if it has collected that write's tombstone. */
   #known(region: string, key: string): Write | null {
     const register = this.register(region, key);
     if (register !== null) return this.writeOf(register);
@@ -161,9 +165,9 @@ class Story {
       this.note(region, `${isDelete ? 'del' : 'set'} ${key} ${id}: ${JSON.stringify(answer)}`);
       return;
     }
-    // Of a quorum-less one its receipt names the dot: it may be promoted much later.
+    // A quorum-less write may be promoted much later, so take its dot from the receipt.
     const receipt = answer.kind === 'key' ? answer.receipt : undefined;
-    // A quorum-less one is looked at when it is promoted.
+    // Give a quorum-less write time to be promoted before reading the register.
     if (!consistent) this.world.run(50);
     const register = this.register(region, key);
     const isIt =
@@ -212,7 +216,7 @@ class Story {
     });
   }
 
-  /** What broke a promise. */
+  /** Returns the violated guarantees. */
   judge(keys: readonly string[]): string[] {
     const ledger = new Set(this.#ledger().map(({ text }) => text));
     const isKept = ({ id, key, stamp }: Write): boolean =>
@@ -247,8 +251,9 @@ class Story {
         if (!isThere && !ledger.has(element) && !ofKey.some((one) => one.mayHaveSeen.has(element)))
           wrong.push(`I12: ${element} of ${key} is gone`);
       }
-      // A delete that is later than what is shown had not seen that. It counts all the same, or it, or what was written over it, is in a ledger.
-      // Unless it was forgotten without waiting for that region.
+      // A delete with a later timestamp than the visible value is concurrent with it and should win. Otherwise the
+      // delete, or a write that replaced it, must be in a conflict ledger. This does not apply if the visible value's
+      // region was evicted, because the tombstone may have been collected without it.
       if (winner !== null && this.evicted.has(winner.region)) continue;
       const later = ofKey.filter(
         ({ stamp }) =>
@@ -264,7 +269,7 @@ class Story {
   }
 }
 
-/** What is to be dropped once no region is out: tombstones, entries of logs. */
+/** Lists leftover tombstones and region-log entries, which must all be dropped once no region is evicted. */
 function remains(world: RegionsWorld, keys: readonly string[]): string[] {
   return world.regions.flatMap((region) =>
     [...world.world(region).replica('n1').partitionsForTests].flatMap(({ state }) => {
@@ -315,7 +320,7 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
     story.evicted.add(region);
     story.note(by, `evicts ${region}`);
   };
-  /** Groups that are cut off from each other. */
+  /** Divides the regions into groups that cannot reach each other. */
   const split = (): string[][] => {
     const groups: string[][] = [[], [], []];
     const count = 2 + below(2);
@@ -327,11 +332,11 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
     const pairs = groups.flatMap((group) => group.flatMap((x) => group.filter((y) => x < y).map((y) => `${x}${y}`)));
     only(world, ...pairs);
     story.note('all', `groups: ${groups.map((group) => group.join('')).join(' ')}`);
-    // What some wrote comes late to others.
+    // Delay some regions' logs on their way to some other regions.
     const late = Array.from({ length: below(3) }, () => `${pick(world.regions)}${pick(world.regions)}`);
     world.passes = (_from, to, m) => !(m.kind === 'entries' && late.includes(`${to}${m.region}`));
     if (late.length > 0) story.note('all', `withheld: ${late.join(' ')}`);
-    // Others may be back by now, or on their way.
+    // Regions that were evicted earlier may have rejoined after this pause, or may be rejoining.
     world.run(pick([0, 100, 3_000, 8_000]));
     story.look(keys);
     const evictsFirst = below(2) === 0;
@@ -355,7 +360,7 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
       story.look(keys);
     }
     if (!evictsFirst) evictAcross();
-    // Time to collect.
+    // Allow time for tombstone collection.
     world.run(pick([0, 500, 3_000, 3_000]));
     story.look(keys);
   }
@@ -381,7 +386,7 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
 }
 
 describe('regions that overwrite and delete what others wrote', () => {
-  // OVERWRITES=first-last or OVERWRITES=seed runs others.
+  // Set `OVERWRITES=first-last` or `OVERWRITES=seed` to run other seeds.
   const [first = 1, last = first] = (process.env['OVERWRITES'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   it.each(seeds)('come together, and show nothing that was replaced (I9, I11, I12): seed %i', (seed) => {

@@ -6,8 +6,9 @@ import { del, header, only, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
-// No region is evicted. Logs are cut for their length, so regions exchange state. They write, overwrite, remove and delete parts of
-// the same few keys, of one type or two, often without having seen each other.
+// A randomized test in which regions write, overwrite, remove and delete parts of the same few keys, often
+// concurrently. A key has one or two types. Logs exceed their size limit, so regions run anti-entropy. No region is
+// evicted.
 
 interface Drawn {
   readonly below: (end: number) => number;
@@ -20,7 +21,10 @@ function draw(seed: number): Drawn {
   return { below, pick: <T>(from: readonly T[]): T => from[below(from.length)] as T };
 }
 
-/** One acknowledged write that adds something: an element, a sibling, an enable, a chunk, an increment, a register's value. */
+/**
+ * An acknowledged write that adds something: an element, a sibling, an enable, a chunk, an increment or a register's
+ * value.
+ */
 interface Atom {
   readonly name: string;
   readonly key: string;
@@ -29,13 +33,13 @@ interface Atom {
   readonly sequence: number;
 }
 
-/** One acknowledged write that took something away. */
+/** An acknowledged write that removed atoms. */
 interface Removal {
   readonly what: string;
   readonly key: string;
-  /** What its region showed when it was called, of what it takes away. */
+  /** The removed atoms that the region showed when the call began. */
   readonly saw: ReadonlySet<string>;
-  /** With what came while it was under way. */
+  /** Like `saw`, but includes the atoms that arrived while the call was in progress. */
   readonly mayHaveSeen: ReadonlySet<string>;
   readonly origin: ReplicaId;
   readonly sequence: number;
@@ -47,7 +51,7 @@ type ValueType = (typeof typeNames)[number];
 const nameOf = (type: Part['type'], { replica, sequence }: Dot): string =>
   `${type}/${replica.toString(16)}:${sequence}`;
 
-/** Each increment is a power of two of its own, so a total tells which are in it. */
+/** Each increment is a distinct power of two, so a total shows which increments it includes. */
 function incrementsIn(total: bigint): string[] {
   const found: string[] = [];
   for (let bit = 0; bit < 60; bit++) if (((total >> BigInt(bit)) & 1n) === 1n) found.push(`counter/${bit}`);
@@ -83,12 +87,12 @@ class Story {
   readonly removals: Removal[] = [];
   readonly lines: string[] = [];
   readonly wrong: Set<string> = new Set();
-  /** Nobody knows whether a write of these took effect. */
+  /** The keys that have a write with an unknown outcome. */
   readonly unsure: Set<string> = new Set();
-  /** What a region showed, and did not show later. */
+  /** The atoms that a region showed and later stopped showing. */
   readonly #gone: Map<string, Set<string>> = new Map();
   readonly #shown: Map<string, Set<string>> = new Map();
-  /** Chunks that were missing somewhere: they are in a ledger, then. */
+  /** Document chunks that were missing in some region, and must therefore be in a conflict ledger. */
   readonly #ended: Map<string, Atom> = new Map();
   #count = 0;
   #bits = 0;
@@ -114,7 +118,7 @@ class Story {
     this.lines.push(`${this.world.nowMs} ${region}: ${what}`);
   }
 
-  /** The changes that take something away, and what they would take away at this moment. */
+  /** Draws a change. `takes` lists the atoms that it would remove if it were applied immediately. */
   #change(key: string, type: ValueType, region: string, drawn: Drawn): { operation: Operation; takes: string[] } {
     const { below, pick } = drawn;
     const part = this.parts(region, key).find((one) => one.type === type);
@@ -141,7 +145,7 @@ class Story {
         const answer = this.world.ask(region, { kind: 'read', key, type, consistent: true });
         const view = answer.kind === 'key' ? answer.view : undefined;
         const context = view?.type === 'multiRegister' ? view.context : null;
-        // Nothing happens between the answer and the call.
+        // No time passes between the read's response and the write.
         const now = this.parts(region, key).find((one) => one.type === type);
         return changed({ type, value: id, context }, context === null || now === undefined ? [] : atomsOf(now));
       }
@@ -175,7 +179,7 @@ class Story {
       return this.note(region, `${type} ${key}: ${answer.kind === 'error' ? answer.code : JSON.stringify(answer)}`);
     const { origin, origins } = header(this.world, region);
     const sequence = origins.get(origin)?.applied ?? 0;
-    // What came in the very step in which the write took effect was never shown.
+    // An atom that arrived in the same step as the write was never observed, but the write may have seen it.
     for (const one of this.atoms.values())
       if (
         type !== 'set' &&
@@ -194,7 +198,7 @@ class Story {
       mayHaveSeen.delete(name);
       this.atoms.set(name, { name, key, type: name.split('/')[0] as ValueType, origin, sequence });
     }
-    // Who took it away first names it; another one that came in between did not.
+    // Only the first removal of an atom lists its dot. Skip the atoms that an earlier removal may have seen.
     const taken = takes.filter((one) => !this.removals.some((other) => other.mayHaveSeen.has(one)));
     const what = `${type} ${key}${name === undefined ? '' : ` makes ${name}`}${takes.length === 0 ? '' : ` takes ${takes.join(' ')}`}`;
     if (takesAll) this.removals.push({ what, key, saw: new Set(taken), mayHaveSeen, origin, sequence });
@@ -208,7 +212,7 @@ class Story {
     }
   }
 
-  /** Whatever a region has applied, it shows. */
+  /** Checks that each region shows every atom that it has applied and that no write has removed. */
   look(): void {
     for (const region of this.world.regions) {
       if (!this.world.world(region).isUp('n1' as never)) continue;
@@ -231,7 +235,7 @@ class Story {
         for (const atom of this.atoms.values()) {
           if (atom.key !== key || shown.has(atom.name) || !hasApplied(atom) || atom.type === 'register') continue;
           const isTaken = this.removals.some((other) => other.key === key && other.mayHaveSeen.has(atom.name));
-          // A delete takes away what is written to the same document without having seen that, into the ledger.
+          // A delete moves concurrent changes of the same document to the conflict ledger.
           if (!isTaken && atom.type === 'document') this.#ended.set(atom.name, atom);
           else if (!isTaken) this.#broken(region, `I12: ${atom.name} of ${key} is not there`);
         }
@@ -239,7 +243,7 @@ class Story {
     }
   }
 
-  /** Keys with documents of which the ledgers tell that they were deleted. */
+  /** The keys for which a conflict ledger records a deleted document. */
   #deletedDocuments(): Set<string> {
     return new Set(
       this.world.regions.flatMap((region) => {
@@ -267,7 +271,7 @@ class Story {
   }
 }
 
-/** What is to be dropped once all have applied all. */
+/** Lists the leftover records that must be dropped once every region has applied every log. */
 function remains(world: RegionsWorld, keys: readonly string[]): string[] {
   return world.regions.flatMap((region) =>
     [...world.world(region).replica('n1').partitionsForTests].flatMap(({ state }) => [
@@ -307,7 +311,7 @@ function livesThrough(seed: number): string[] {
   const { regions } = world;
   world.awaitLeaders();
   world.run(1_000);
-  // Nearly all that a region has written so far is cut off its log, if some region has not applied it.
+  // Overflows the region's log, which trims nearly all earlier entries even if another region has not applied them.
   const writeMuch = (region: string): void => {
     for (let count = 0; count < 12; count++) world.ask(region, set(`much-${region}-${count % 6}`, 'x'.repeat(600)));
     story.note(region, 'writes much');
@@ -368,7 +372,7 @@ function livesThrough(seed: number): string[] {
 }
 
 describe('regions that take each other’s state, as logs were cut for their length', () => {
-  // PARTS=first-last or PARTS=seed runs others.
+  // Set `PARTS=first-last` or `PARTS=seed` to run other seeds.
   const [first = 1, last = first] = (process.env['PARTS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   it.each(seeds)(

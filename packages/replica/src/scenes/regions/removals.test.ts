@@ -26,9 +26,9 @@ interface Case {
   readonly type: ValueType;
   /** The first is written in r1 before the removal, and the second in r3 while the removal waits. */
   readonly writes: readonly [ValueChange | string, ValueChange | string];
-  /** Absent: a delete. */
+  /** If absent, the removal is a delete. */
   readonly removal?: ValueChange;
-  /** What is left without the second write, and with it. */
+  /** The remaining value without the second write, and with it. */
   readonly left: readonly [string | null, string];
 }
 
@@ -82,7 +82,7 @@ function leftOf(index: 0 | 1): Record<string, string | null> {
   return Object.fromEntries(all.map(([key, { left }]) => [key, left[index]]));
 }
 
-/** Three regions, of which r3 is cut off. */
+/** Three regions, of which r3 is partitioned from the others. */
 function withoutR3(options: RegionsOptions = {}): RegionsWorld {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing: { globalLockTtlMsMax: 300 }, ...options });
   world.awaitLeaders();

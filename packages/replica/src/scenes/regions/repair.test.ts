@@ -95,7 +95,7 @@ describe('digests', () => {
     world.ask('r1', set('b', '1'));
     world.until(() => world.isConverged());
     const before = metric(world, 'r2', 'region_exchanged_values_total');
-    // As if a bug had lost it: one region's state goes without the region log knowing.
+    // Simulate a bug that drops a key from one region's state without a region-log entry.
     const { state } = [...partitionsOf(world, 'r2')][0]!;
     const record = state.read('a')!;
     state.values.digests.replace('a', record.value, null);
@@ -136,7 +136,7 @@ describe('I11: what was deleted stays deleted', () => {
     world.until(() => world.isConverged());
     world.cut('r1', 'r2');
     world.cut('r2', 'r3');
-    // r2 writes, r1 deletes later: the delete wins wherever they meet.
+    // r2 writes and r1 deletes later, so the delete wins in every region that has both.
     world.ask('r2', set('k', '2'));
     world.run(50);
     world.ask('r1', del('k'));
@@ -155,7 +155,7 @@ describe('I11: what was deleted stays deleted', () => {
     world.run(1_000);
     world.ask('r1', set('k', '1'));
     world.until(() => world.isConverged());
-    // Heartbeats and deletes reach everybody, but what r2 wrote before is stuck on its way.
+    // Heartbeats and deletes reach every region, but r2's earlier write is held back.
     world.passes = (from, _, { kind }) => from !== 'r2' || kind !== 'entries';
     world.cut('r1', 'r2');
     world.ask('r2', set('k', 'older'));
@@ -179,7 +179,7 @@ describe('I11: what was deleted stays deleted', () => {
     });
     world.awaitLeaders();
     world.run(1_000);
-    // What r2 writes reaches nobody; r3 hears nothing of r1, until that keeps the entries no more.
+    // r2's writes reach no region. r3 stays disconnected from r1 until r1 has trimmed its log.
     world.passes = (from, _, { kind }) => from !== 'r2' || kind !== 'entries';
     world.cut('r1', 'r2');
     world.cut('r1', 'r3');
@@ -264,7 +264,7 @@ describe('sessions across regions (I13)', () => {
   });
 });
 
-/** Reaches into a replica: there is no operation that breaks a state. */
+/** Gives direct access to a node's partitions, because no operation can corrupt the state. */
 function* partitionsOf(world: RegionsWorld, region: string): Generator<Partition> {
   yield* world.world(region).replica('n1').partitionsForTests;
 }
@@ -283,7 +283,7 @@ describe('an evicted region', () => {
       world.until(() => world.isConverged());
       world.cut('r1', 'r3');
       world.cut('r2', 'r3');
-      // What r3 writes now has not left it when it is evicted.
+      // r3 is evicted before it can replicate these writes.
       world.ask('r3', set('own', 'unsent'));
       world.ask('r3', add('n', 10));
       world.ask('r3', set('overwritten', 'unsent'));
@@ -310,10 +310,10 @@ describe('an evicted region', () => {
         expect(world.ask(region, { kind: 'read', key: 'n', type: 'counter', consistent: true })).toMatchObject({
           view: { total: '11' },
         });
-        // Whoever deleted the key had not seen this, and the delete is forgotten.
+        // The delete had not seen this write, and its tombstone has been collected.
         expect(valueOf(world.ask(region, get('overwritten')))).toBe('unsent');
       }
-      // It is a region like any other again.
+      // r3 replicates normally again.
       world.ask('r3', set('again', '1'));
       world.until(() => valueOf(world.ask('r1', get('again'))) === '1', 10_000, 'what it writes arrives');
       world.ask('r1', set('and back', '1'));

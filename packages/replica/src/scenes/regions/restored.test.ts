@@ -39,7 +39,7 @@ describe('a region whose nodes were all put back to an old backup', () => {
       if (when === 'while it is alone') for (const other of world.regions.slice(1)) world.cut('r1', other);
       for (const [name, records] of backups) old.restore(name, records);
       world.startRegion('r1');
-      // An answer of `notApplied` is definite: nothing was acknowledged.
+      // The outcome `notApplied` is definite: nothing was acknowledged.
       const write = (): boolean => {
         const answer = world.ask('r1', set('new', 'mine'));
         return answer.kind === 'key' && answer.valid;
@@ -62,7 +62,7 @@ describe('a region whose nodes were all put back to an old backup', () => {
         0,
       );
       expect(setBacks).toBeGreaterThan(0);
-      // It is a region like any other again.
+      // r1 replicates normally again.
       world.ask('r1', set('again', '1'));
       world.until(() => valueOf(world.ask('r2', get('again'))) === '1', 10_000, 'what it writes arrives');
       world.until(() => world.isConverged(), 10_000, 'convergence');
@@ -76,12 +76,12 @@ describe('a region whose nodes were all put back to a backup from before it bega
   const origins = (world: RegionsWorld): readonly number[] => headers(world, 'r1').map(({ origin }) => origin);
   const isIn = (world: RegionsWorld, at: string): boolean =>
     headers(world, at).every(({ regions }) => regions.get('r1' as RegionId)!.outSince === null);
-  /** r1 writes none of these logs, and counts everywhere. */
+  /** True if r1 writes to none of `logs`, and every other region has readmitted it. */
   const isBackWithout = (world: RegionsWorld, logs: readonly number[]): boolean =>
     headers(world, 'r1').every(({ origin }) => !logs.includes(origin)) &&
     ['r2', 'r3'].every((region) => isIn(world, region));
 
-  /** r1 has all of its first log in the backup, loses its disks, and writes on under another log. */
+  /** r1 takes a backup that has its whole first log, loses its disks, and continues with a new log. */
   function startedAnew(
     nodeCount = 1,
     partitionCount = 1,
@@ -145,7 +145,7 @@ describe('a region whose nodes were all put back to a backup from before it bega
         expect([region, valueOf(world.ask(region, get('new')))]).toEqual([region, 'mine']);
         expect([region, elements(world, region, 'set')]).toEqual([region, ['x']]);
       }
-      // It is a region like any other again: it is heard, and what it reports counts.
+      // r1 replicates normally again: other regions receive its writes and accept its positions.
       world.ask('r1', set('again', '1'));
       world.until(() => valueOf(world.ask('r2', get('again'))) === '1', 10_000, 'what it writes arrives');
       world.ask('r2', del('kept'));
@@ -180,7 +180,7 @@ describe('a region whose nodes were all put back to a backup from before it bega
       if (!isIn(world, 'r2')) evictions++;
     };
     for (let i = 0; i < 100; i++) watch();
-    // Nothing else comes from it for a while.
+    // r1 stays disconnected for a while.
     only(world, 'r2r3');
     for (let i = 0; i < 200; i++) watch();
     world.heal();

@@ -20,7 +20,8 @@ import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, versionIn } from '../../testing/world.ts';
 import { handshakeWords } from '../../turn/announcement.ts';
 
-// A region that comes back joins: names remember, stamps choose.
+// A returning region uses causal-context merge: dots determine which writes were deleted, and timestamps choose among
+// the rest.
 
 const count = (amount: number): Operation => update('k', { type: 'counter', action: 'add', amount });
 const shown = (world: RegionsWorld, key = 'k'): unknown[] =>
@@ -41,7 +42,7 @@ function losers(world: RegionsWorld): unknown[] {
   });
 }
 
-/** r1 evicts r2, which is cut off and goes on with `meanwhile`; then r1 deletes `k`, and forgets that. */
+/** r1 evicts r2, which is partitioned and runs `meanwhile`. Then r1 deletes `k` and collects the tombstone. */
 function deleteUnheard(world: RegionsWorld, meanwhile: readonly Operation[] = []): void {
   world.until(() => world.isConverged());
   only(world);
@@ -168,7 +169,7 @@ it('I11: an entry that comes while a state is taken does not bring what is delet
   world.ask('r1', del('k'));
   world.ask('r1', set('other', '1'));
   world.run(1_000);
-  // r2 does not hear of the eviction, and keeps its log for r3.
+  // r2 does not learn of the eviction, so it keeps its log for r3.
   only(world);
   evict(world, 'r1', 'r3');
   world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
@@ -178,7 +179,7 @@ it('I11: an entry that comes while a state is taken does not bring what is delet
     const { kind } = message;
     if (kind === 'entries') return message.region !== 'r1';
     isAsked ||= kind === 'valuesAsk';
-    // So r3 turns to r2 for its log.
+    // This makes r3 pull the log from r2.
     if (kind === 'trimmed') return !isAsked;
     if (kind === 'digestsAsk') return to === 'r1';
     return kind !== 'valuesAsk' || !isHeld;
@@ -187,7 +188,7 @@ it('I11: an entry that comes while a state is taken does not bring what is delet
   world.until(() => isAsked, 20_000, 'the page of k is through');
   only(world, 'r1r3', 'r2r3');
   world.run(6_000);
-  // Or they would see that they differ, and compare once more.
+  // Block new anti-entropy runs, or the regions would notice that they differ and compare again.
   world.passes = (_from, _to, { kind }) => kind !== 'digestsAsk' && kind !== 'entries';
   isHeld = false;
   world.until(() => hasRecord(world, 'r3', 'other'), 20_000, 'the state is taken');
@@ -249,7 +250,7 @@ describe('a region that has burned down and is evicted', () => {
     only(world);
     world.ask('r2', del('k'));
     world.run(1_000);
-    // The tombstone comes with a later position than the exchange began at.
+    // The tombstone arrives with a later position than the one at which anti-entropy began.
     let isTold = false;
     let isHeld = true;
     world.passes = (_from, to, { kind }) => {
@@ -324,7 +325,7 @@ describe('regions on the legacy merge rule', () => {
       world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
       const { origin, context, clock } = header(world, 'r2');
       const values = [{ key: 'third', value: null }];
-      // r2 has taken a page of r1, which lacks what r3 wrote, and has forgotten later deletes.
+      // Simulate that r2 has merged a page of r1's state, which lacks r3's write, and has collected later tombstones.
       for (const name of r2.names) r2.replica(name).partitionsForTests[0]!.state.header.collected = clock;
       r2.replica(r2.leader()!).partitionsForTests[0]!.proposals.proposeTogether([
         { kind: 'reseed', from: regionId('r1'), ended: origin, outSince: clock, yields: false },

@@ -7,7 +7,10 @@ import { set } from '../../testing/world.ts';
 const keys = 60;
 const valueBytes = 20_000;
 
-/** r2 was cut off while r1 wrote, and catches up with it; every answer takes longer than the patience for one. */
+/**
+ * r2 catches up with the writes that r1 made during a network partition. Every response takes longer than the retry
+ * timeout.
+ */
 function catchUp(options: RegionsOptions, bytesOf: (message: LinkMessage) => number): number {
   const world = new RegionsWorld({
     nodes: [1, 1],

@@ -22,7 +22,7 @@ const local = (prefix: string): Operation => ({
   keysOnly: false,
 });
 
-/** All that a region shows of the keys, in whichever way it is asked. */
+/** The values of the keys in a region, through each kind of read. */
 function shownIn(world: RegionsWorld, region: string, keys: readonly string[]): (string | null)[][] {
   const listed = world.ask(region, local('k'));
   const entries = listed.kind === 'list' ? listed.entries : [];
@@ -40,7 +40,7 @@ function shownIn(world: RegionsWorld, region: string, keys: readonly string[]): 
 const all = (...values: readonly (string | null)[]): (string | null)[][] =>
   Array.from({ length: 4 }, () => [...values]);
 
-/** Nothing of the logs of these partitions gets from one region to another. */
+/** Blocks the region logs of these partitions between all regions. */
 function hold(world: RegionsWorld, ...partitions: readonly number[]): void {
   world.passes = (_, __, { kind }, partition) => kind !== 'entries' || !partitions.includes(partition);
 }

@@ -8,7 +8,7 @@ import { get, set, valueOf } from '../../testing/world.ts';
 function regions(linkHasLog = false): RegionsWorld {
   const all = new RegionsWorld({ nodes: [3, 1], linkHasLog });
   all.awaitLeaders();
-  // They have told each other what they can do.
+  // Let the regions exchange their features.
   all.run(3_000);
   return all;
 }
@@ -18,7 +18,7 @@ const mismatches = (all: RegionsWorld): number[] =>
     all.world(region).names.map((name) => all.world(region).replica(name).metrics()['region_exchanges_total']!),
   );
 
-/** r1 splits while r2 hears nothing. */
+/** r1 splits while r2 receives nothing from it. */
 function splitApart(all: RegionsWorld, count: number): void {
   const done = all.call('r1', { kind: 'splitPartitions', count }, { client: 'operator' });
   expect(all.settle(done)).toEqual({ kind: 'done' });
@@ -40,7 +40,7 @@ describe('regions whose partitions split', () => {
     all.until(() => isSplit(all.world('r2'), 4) && all.isConverged());
     expect(all.states().get('r2/n1')!.split('\n')).toHaveLength(4 * manyKeys.length);
     all.run(3_000);
-    // The sums of the halves are right: nobody had to compare states.
+    // The digests of both halves are correct, so no region needed anti-entropy.
     expect(mismatches(all)).toEqual([0, 0, 0, 0]);
   });
 
@@ -65,7 +65,7 @@ describe('regions whose partitions split', () => {
     all.cut('r1', 'r2');
     all.ask('r1', txn([put(stays, 'new'), put(goes, 'new')]));
     splitApart(all, 2);
-    // The slice of number 2 is partition 1 of two.
+    // Hash range number 2 is partition 1 of 2.
     all.passes = (_, __, message, number) => message.kind !== 'entries' || number !== 2;
     all.heal();
     all.until(() => isSplit(all.world('r2'), 2));
@@ -94,7 +94,8 @@ describe('regions whose partitions split', () => {
       all.heal();
       all.until(() => isSplit(all.world('r2'), 2));
       all.run(2_000);
-      // Whatever key it reads: clients conclude that the node has all of the root.
+      // Both keys are `behind`, because a client would otherwise conclude that the node has caught up on the whole
+      // initial partition.
       for (const key of [stays, goes]) expect(readAfter(key)).toMatchObject({ behind: true });
       all.passes = () => true;
       all.until(() => all.isConverged());

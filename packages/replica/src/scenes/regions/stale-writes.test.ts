@@ -103,7 +103,7 @@ function fork(world: RegionsWorld, { stale, real }: Fork): void {
   for (const name of new Set([leader, 'n1'])) r1.crash(name);
   r1.passes = () => true;
   commit(world, real, 'n2');
-  // Once r2 has collected a later tombstone, it takes every write that it has seen and lacks for deleted.
+  // Once r2 has collected a later tombstone, it treats every write that it has seen but does not store as deleted.
   world.ask('r2', del('by-r2'));
   if (world.regions.length === 2) world.until(() => !hasRecord(world, 'r2', 'by-r2'));
   world.run(1_000);

@@ -6,9 +6,12 @@ import { RegionsWorld } from '../../testing/regions-world.ts';
 import { goes, isSplit, manyKeys } from '../../testing/splits.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';
 
-// Regions of several nodes or partitions that are started with `--restored`.
+// Tests of regions with several nodes or partitions that start with `--restored`.
 
-/** Takes a backup of r1. The result puts it back, cut off from all others, and starts all its nodes but these. */
+/**
+ * Takes a backup of r1. The returned function restores it, partitioned from all other regions, and starts all its nodes
+ * except `missing`.
+ */
 function backUp(world: RegionsWorld): (...missing: string[]) => void {
   const r1 = world.world('r1');
   const disks = r1.names.map((node) => [node, r1.backup(node)] as const);

@@ -4,9 +4,10 @@ import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
 /*
- * Found by a reader who had not seen the work. No region is evicted. r2 adds a, r3 adds b, without each other; r1 and r4 have both. r2
- * deletes a, r3 deletes b, each what it knows. r1 has both deletes, r4 that of r3 alone. A tombstone at r1 that waited for the last one
- * only would be gone while r4 still shows a; then r4, cut off, writes more than regionLogBytesMax, r1 takes its state, and with it a.
+ * r2 adds a and r3 concurrently adds b; r1 and r4 receive both. r2 and r3 then each delete the key, which removes only
+ * their own element. r1 receives both deletes, and r4 only that of r3. If r1's tombstone waited only for the last
+ * delete, it would be collected while r4 still shows a. When r4 then exceeds `regionLogBytesMax` during a network
+ * partition, anti-entropy would bring a back to r1. No region is evicted.
  */
 it('I11: a key that two deletes took away together waits for both of them', () => {
   const world = new RegionsWorld({
@@ -19,7 +20,7 @@ it('I11: a key that two deletes took away together waits for both of them', () =
   for (const region of world.regions) world.ask(region, set(`by-${region}`, '1'));
   world.until(() => world.isConverged());
   world.run(1_000);
-  // r2 and r3 make the key, without having heard of each other; r1 and r4 hear of both.
+  // r2 and r3 create the key concurrently. r1 and r4 receive both writes.
   const noneOf = (...late: string[]): void => {
     world.passes = (_from, to, m) => !(m.kind === 'entries' && late.includes(`${to}${m.region}`));
   };
@@ -28,7 +29,7 @@ it('I11: a key that two deletes took away together waits for both of them', () =
   world.ask('r3', addElement('k', 'b'));
   world.until(() => ['r1', 'r4'].every((region) => elements(world, region)?.length === 2), 10_000, 'both');
   world.run(1_000);
-  // Both delete what they know of it. r4 is not told what r2 deletes.
+  // Each deletes the element that it has seen. r4 does not receive r2's delete.
   noneOf('r2r3', 'r3r2', 'r4r2');
   world.ask('r2', del('k'));
   world.ask('r3', del('k'));
@@ -36,7 +37,7 @@ it('I11: a key that two deletes took away together waits for both of them', () =
   noneOf('r4r2');
   world.run(20_000);
   expect([hasRecord(world, 'r1', 'k'), elements(world, 'r4')]).toEqual([true, ['a']]);
-  // r4 is cut off and writes more than its log may hold, so r1 has to take its state.
+  // r4 is partitioned and overflows its log, so r1 needs anti-entropy.
   only(world, 'r1r2', 'r1r3', 'r2r3');
   world.run(1_000);
   for (let count = 0; count < 40; count++) world.ask('r4', set(`x${count}`, 'x'.repeat(200)));
