@@ -1,8 +1,11 @@
 // @ts-check
 /**
- * Prints what compressors make of values such as people store, and the processor time that they take for one, all threads counted:
- * `node packages/storage-lmdb/bench-codecs.mjs [folder]`. Those of npm are measured if they are installed in that folder:
- * `npm install --prefix FOLDER snappyjs lz4js lz4-napi`.
+ * Prints how well each codec compresses typical values, and its CPU time per value across all threads.
+ *
+ * Usage: `node packages/storage-lmdb/bench-codecs.mjs [DIRECTORY]`
+ *
+ * Codecs from npm are measured if they are installed in that directory:
+ * `npm install --prefix DIRECTORY snappyjs lz4js lz4-napi`
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -12,7 +15,7 @@ import * as zlib from 'node:zlib';
 import { open } from 'lmdb';
 import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
 
-/** Of each kind and size; the values differ, or the processor would learn their branches. */
+/** The bytes per kind and size of value. The values differ, so that the CPU's branch predictor cannot learn them. */
 const bytesPerTrial = 4 * 2 ** 20;
 const docs = join(import.meta.dirname, '..', '..', 'docs');
 const prose = Buffer.concat(

@@ -22,7 +22,7 @@ export type { Outcome } from './outcome.ts';
  */
 export type ReceiptState = 'accepted' | 'promoted' | 'merged' | 'superseded' | 'rejected' | 'unknown';
 
-/** The answer to a read or write of one key; docs/client.md. */
+/** The response to a read or write of one key. See docs/client.md. */
 export interface KeyAnswer {
   readonly kind: 'key';
   readonly valid: boolean;

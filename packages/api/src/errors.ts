@@ -13,7 +13,7 @@ export interface ErrorEntry {
   readonly retry: RetryAdvice;
 }
 
-/** What a replica answers with. */
+/** The errors that a node returns. */
 const replicaErrors = {
   BAD_REQUEST: { text: 'The request is invalid.', httpStatus: 400, definite: true, retry: 'no' },
   KEY_EMPTY: { text: 'The key must not be empty.', httpStatus: 400, definite: true, retry: 'no' },

@@ -8,10 +8,11 @@ import type { ValidateOperation } from './validation.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
 /**
- * What a client may ask of a node. `answers.ts` has what it is answered; protocol's `schemas.ts` describes both to zod.
+ * An operation that a client can request from a node. `answers.ts` defines the responses, and `schemas.ts` in the
+ * protocol package has the zod schemas of both.
  *
- * Keys are well-formed text of 1 to 1024 UTF-8 bytes. Values are bytes. `null` is "no such key", as a value and as
- * the `oldValue` of a swap (create if absent) or its `newValue` (delete if it matches).
+ * Keys are well-formed text of 1 to 1024 UTF-8 bytes. Values are bytes. `null` means "no such key": as a value, as the
+ * `oldValue` of a swap (create if absent), and as its `newValue` (delete if it matches).
  */
 export type Operation = ReadOperation | WriteOperation | ProgramOperation;
 
@@ -34,7 +35,10 @@ export type ReadOperation =
       readonly consistent: boolean;
       readonly keysOnly: boolean;
     }
-  /** The newest first. `before`: `next` of an earlier answer, or `PARTITION:NUMBER`, separated by commas: only these partitions, below these. */
+  /**
+   * Lists conflicts, newest first. `before` is the `next` of an earlier response, or a comma-separated list of
+   * `PARTITION:NUMBER`, which selects only those partitions and only the records below those numbers.
+   */
   | { readonly kind: 'conflicts'; readonly prefix: string; readonly limit: number; readonly before?: string }
   | LeasesOperation
   | HistoryOperation
@@ -46,7 +50,9 @@ export type WriteOperation =
       readonly key: string;
       readonly value: Uint8Array;
       readonly consistent: boolean;
-      /** Durable copies wanted before the answer to a quorum-less write, this node included. Default 1. */
+      /**
+       * How many replicas, including this node, must store a quorum-less write durably before the response. Default 1.
+       */
       readonly w?: number;
       /** The key goes when this lease ends. Consistent writes only. */
       readonly lease?: string;
@@ -124,7 +130,7 @@ export type TxnOperation =
 export interface WriteId {
   readonly client: ClientId;
   readonly sequence: number;
-  /** Every sequence of this session and partition below this one has been answered to the client. */
+  /** The client has received a response for every lower sequence number of this session and partition. */
   readonly answeredBelow: number;
   /**
    * False only if no node was ever sent this write before. A node that cannot reach the quorum may call a first attempt
@@ -162,7 +168,7 @@ export interface ClientRequest {
   readonly operation: Operation | ControlOperation;
   /** Present on writes. */
   readonly id?: WriteId;
-  /** null: blocking. Otherwise the answer comes after about this long at the latest. */
+  /** The approximate maximum time until the response, or null for a blocking request. */
   readonly timeoutMs: number | null;
   /**
    * What the caller's session has seen (I13). A plain {@link Causality} is the form of 0.1 and 0.2: it applies only to `get` and
@@ -198,7 +204,9 @@ export interface Causality {
 
 /** Everything that is neither a read nor a write of keys. */
 export type ControlOperation =
-  /** State of a quorum-less write; `wait` answers when it is no longer `accepted`. */
+  /**
+   * Returns the state of a quorum-less write. With `wait`, the node responds once the state is no longer `accepted`.
+   */
   | { readonly kind: 'receipt'; readonly receipt: string; readonly wait: boolean }
   /** Keeps leases alive that were granted with keys of the partition that `key` is in. Needs no id: to renew twice does no harm. */
   | { readonly kind: 'renewLeases'; readonly leases: readonly string[]; readonly key: string }
@@ -219,7 +227,10 @@ export type ControlOperation =
       readonly add: readonly MemberSpec[];
       readonly remove: readonly NodeId[];
     }
-  /** Each partition splits in two, as often as it takes to have `count`; other regions follow. Answered when this one has them. */
+  /**
+   * Splits every partition in two, repeatedly, until there are `count`. The node responds once its own region has that
+   * many partitions, and the other regions follow.
+   */
   | { readonly kind: 'splitPartitions'; readonly count: number }
   | { readonly kind: 'historyStatus' }
   /** Turns the region's history on or off, and responds with its status. */

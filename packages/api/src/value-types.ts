@@ -99,7 +99,7 @@ export interface FieldKinds {
   readonly count: number;
   /** 1 or more. */
   readonly amount: number;
-  /** A whole number of any size, as text. */
+  /** An integer of any size, as a decimal string. */
   readonly decimal: string;
   readonly boolean: boolean;
   /** Opaque to clients. */

@@ -11,8 +11,8 @@ export type RegionId = Branded<string, 'RegionId'>;
 /** A fixed slice of the key space: 0 to Q-1. */
 export type PartitionId = Branded<number, 'PartitionId'>;
 /**
- * One life of one data folder, as a 48-bit number drawn at random when the folder is made. Stamps and dots carry
- * it, so a wiped folder never comes back under an id whose sequence numbers were already used.
+ * Identifies one incarnation of a data directory: a random 48-bit number, chosen when the directory is created.
+ * Timestamps and dots include it, so a wiped node never returns under an ID whose sequence numbers were already used.
  */
 export type ReplicaId = Branded<number, 'ReplicaId'>;
 /** A client session: 16 random bytes in lower-case hex (32 characters). */

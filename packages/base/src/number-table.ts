@@ -3,12 +3,13 @@ import { assert } from './assert.ts';
 const capacityMin = 16;
 
 /**
- * A map from whole numbers (up to 2^53), for entries that come and go with every request; order means nothing.
+ * An unordered map with integer keys (up to 2^53), for entries that are added and removed with every request. It uses
+ * open addressing with linear probing and backward-shift deletion.
  *
- * A `Map` used so keeps garbage alive in V8: each time its table is made anew, the old table points to the new one, for
- * iterators that stand in it. Once one of these tables has got into the old generation, all later ones hang on it, with
- * whatever was open when they were replaced, and young collections copy all of that until the next full one. Here an
- * array takes the place of another without a trace. Open addressing with linear probing; deleting moves back what follows.
+ * A `Map` keeps garbage alive in V8 under this workload. Each time V8 rebuilds the hash table, the old table points to
+ * the new one for the sake of open iterators. Once one table reaches the old generation, it retains all later tables
+ * and the entries that they held when they were replaced. Minor collections then copy all of that until the next full
+ * collection. This class replaces its arrays without linking the old ones to the new.
  */
 export class NumberTable<T extends object | number | true> {
   #keys: Float64Array = new Float64Array(capacityMin);
@@ -89,8 +90,9 @@ export class NumberTable<T extends object | number | true> {
   }
 
   /**
-   * Scattered (Knuth, volume 3, 6.4). Side by side, numbers that are given out one after the other would make a single run of
-   * slots, and each delete walks to the end of its run: 10,000 pending writes took as many steps each to be let go of.
+   * Returns the key's preferred slot, by multiplicative hashing (Knuth, volume 3, 6.4). Without hashing, consecutive
+   * keys would form a single run of slots, and every delete scans to the end of its run. With 10,000 pending writes,
+   * each delete would take as many steps.
    */
   #home(key: number): number {
     return Math.imul(key, 0x9e37_79b1) >>> this.#shift;

@@ -6,7 +6,7 @@ export function signalOf({ signal }: { readonly signal?: AbortSignal }): { reado
   return signal === undefined ? {} : { signal };
 }
 
-/** A node that answers with something else than was asked for breaks the protocol. */
+/** Narrows a response to the expected kind. Any other kind is a protocol violation, and throws `MALFORMED_FRAME`. */
 export function expect<K extends Answer['kind']>(answer: Answer, kind: K): Extract<Answer, { readonly kind: K }> {
   if (answer.kind !== kind)
     throw new SkerryError({

@@ -250,7 +250,7 @@ function untilUp(
     const look = (): void => {
       if (regions.endpoint !== null) end(resolve);
     };
-    // Some node did answer: calls wait for what becomes of the home region.
+    // Some node has already responded, so the timeout is not an error. Calls wait for the home region or a failover.
     const cancel = host.setTimer(connectTimeoutMs, () => {
       end(resolve);
     });
@@ -277,7 +277,7 @@ function thisHost({ tls, accessToken }: ConnectOptions): Host {
 }
 
 function setTimer(delayMs: number, run: () => void): () => void {
-  // setTimeout takes 31 bits; whoever waits longer wakes once in between and waits again.
+  // `setTimeout` accepts at most 31 bits. A caller with a longer delay wakes up early and sets another timer.
   const timer = setTimeout(run, Math.min(Math.ceil(delayMs), 2 ** 31 - 1));
   return () => {
     clearTimeout(timer);

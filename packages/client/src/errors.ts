@@ -48,7 +48,10 @@ const ofOneRegion: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TICKET_UNKNOWN',
 ]);
 
-/** The detail of an error that a node of `region` answered to a client whose home is `home`: it names the region where that matters. */
+/**
+ * Returns the detail text for an error from a node of `region`, for a client whose home region is `home`. The text
+ * names the region after a failover, and for errors that are specific to one region.
+ */
 export function detailFrom(
   { code, detail }: { readonly code: ErrorCode; readonly detail: string },
   { region, home }: { readonly region: string | null; readonly home: string },

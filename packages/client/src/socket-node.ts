@@ -103,7 +103,7 @@ function openSocket(
       waiting = [];
       waitingBytes = 0;
       socket.close();
-      // A half-open peer never answers the closing handshake.
+      // The peer of a half-open connection never completes the closing handshake.
       setTimeout(() => {
         socket.terminate();
       }, 1_000).unref();

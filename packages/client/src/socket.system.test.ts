@@ -20,7 +20,7 @@ afterEach(() => {
   }
 });
 
-/** A node over a real socket: one map, answers at once. */
+/** Starts a fake node on a real socket. It stores values in one map and responds immediately. */
 async function serve(): Promise<{ url: string; drop: () => void; frames: () => number }> {
   const server = new WebSocketServer({ port: 0, host: '127.0.0.1', perMessageDeflate: false });
   servers.push(server);

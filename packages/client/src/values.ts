@@ -66,7 +66,7 @@ export function fromBytes<F extends Form>(bytes: Uint8Array | null, form: F): Va
   return text as ValueOf<F>;
 }
 
-/** An answer to a call on one key; `behind` is judged by this side too. */
+/** The response to a call on one key. The client may set `behind` too, in addition to the node. */
 export type KeyResult = Omit<KeyAnswer, 'kind'> & { readonly region: string | null };
 
 const asText = (answer: KeyResult): Response => responseOf(answer, fromBytes(answer.value, 'text'));
@@ -126,8 +126,9 @@ function toKnown<F extends Form>(view: EarlierView, form: F): View<ValueOf<F>> {
 }
 
 /**
- * Stands for a view where text was asked for and the value is not UTF-8: one value must not fail a listing. It is no part of `View`, so
- * that programs which tell all types apart go on compiling; see {@link notText}.
+ * Replaces a view when the caller requested text but the value is not UTF-8, so that one value does not fail a whole
+ * listing. It is not part of `View`, so that applications with an exhaustive switch over the types still compile. See
+ * {@link notText}.
  */
 interface NotText {
   readonly type: 'notText';

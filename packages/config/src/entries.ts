@@ -16,9 +16,11 @@ export type Format = 'json' | 'text' | ((bytes: Uint8Array) => unknown);
 export type Binding = { readonly key: string } | { readonly prefix: string } | { readonly prefixes: readonly string[] };
 
 /**
- * What a schema is given of a value that is no register: a counter is a number, or its digits where it is too large for
- * one; a set and a multi-value register are lists of texts; a flag is a boolean; a document is its JSON, in which a whole number that
- * a number would round is its digits.
+ * Converts a view to the input of a schema. Types other than a register convert as follows:
+ * - A counter becomes a number, or a decimal string if it is too large for a number.
+ * - A set or multi-value register becomes an array of strings.
+ * - A flag becomes a boolean.
+ * - A document becomes its JSON value. An integer that a `number` would round becomes a decimal string.
  */
 export async function rawOfView(view: View<Uint8Array>): Promise<Raw> {
   try {
@@ -92,7 +94,7 @@ function parse(bytes: Uint8Array, format: Exclude<Format, 'text'>): unknown {
 /** Matches strings too, so that digits inside them are skipped. */
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** As in a document, a whole number that a `number` would round becomes its digits. */
+/** Parses JSON. As in a document, an integer that a `number` would round becomes a decimal string. */
 function parseJson(text: string): unknown {
   // First, so that an error refers to the stored text.
   const value: unknown = JSON.parse(text);

@@ -207,7 +207,7 @@ export class Instance<T> {
     return candidate.digest === version.digest ? version : candidate;
   }
 
-  /** Why the trial cannot go on; null if it can. */
+  /** Returns the reason why the trial cannot continue, or null if it can. */
   #whyNot(foreignKey: string | null): string | null {
     if (foreignKey !== null) return `the candidate changes ${JSON.stringify(foreignKey)}, outside its prefix`;
     if (this.#good === null) return 'the instance has no good stored version to return to';

@@ -10,9 +10,9 @@ export interface Terms<T> {
 export type Verdict<T> = { readonly value: T } | { readonly issues: readonly ConfigIssue[] };
 
 /**
- * What the schema says of `entries`. A file that was imported ends in a line end, and may begin with a byte-order mark: `on⏎` is no
- * `on` to a schema that lists `on` and `off`. So a text that is refused is shown once more without the white space around it, and one
- * that is taken keeps it.
+ * Validates `entries` against the schema. An imported file usually ends in a newline and may begin with a byte-order
+ * mark, so `on⏎` would fail a schema that allows only `on` and `off`. A rejected text is therefore validated again
+ * without its surrounding whitespace. An accepted text keeps its whitespace.
  */
 export async function judge<T>(terms: Terms<T>, entries: ReadonlyMap<string, Raw>): Promise<Verdict<T>> {
   const bare = new Set<string>();

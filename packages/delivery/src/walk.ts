@@ -21,9 +21,9 @@ export function isManifestPath(path: string): boolean {
   return path === manifestName || path === `${manifestName}.tmp`;
 }
 
-/** A file below the folder, and the key it goes to. */
+/** A file in the directory tree, and the key to which it maps. */
 export interface FoundFile {
-  /** As it is called below the folder. */
+  /** The path to display, which starts with the directory as the caller gave it. */
   readonly name: string;
   /** What is to be read: where a link leads. */
   readonly path: string;
@@ -36,9 +36,11 @@ export type Found = { readonly file: FoundFile } | { readonly skipped: Skipped }
 export interface WalkOptions {
   /** Put before the path of each file. */
   readonly prefix: string;
-  /** Whether a path below the folder is not wanted; that of a folder ends in a slash. */
+  /**
+   * Whether to exclude a path, which is relative to the walked directory. The path of a subdirectory ends in a slash.
+   */
   readonly isExcluded: (path: string) => boolean;
-  /** Also the folders of version control. */
+  /** True to include version control directories, such as `.git`. */
   readonly withHistory: boolean;
 }
 
@@ -67,10 +69,10 @@ interface Walk {
 }
 
 interface Place {
-  /** Below the folder; '' or ending in a slash. */
+  /** The path relative to the walked directory. It is '' or ends in a slash. */
   readonly name: string;
   readonly path: string;
-  /** Real paths of the folders that it was reached through, itself included. */
+  /** The real paths of the directories through which this one was reached, including its own. */
   readonly above: readonly string[];
   /** One of these was a link. */
   readonly linked: boolean;
@@ -127,7 +129,7 @@ function* visitEntry(
   else if (kind.isDirectory()) {
     const linked = entry.isSymbolicLink();
     const reason = linked ? whyNotInto(place, path) : null;
-    // What is in that folder is found there, under its own name.
+    // This is harmless, because the walk finds the directory's files under their real path.
     if (reason !== null) yield { skipped: { name: shown, reason, harmless: true } };
     else yield* visit(walk, { name: `${below}/`, path, above: [...place.above, path], linked: place.linked || linked });
   } else if (!kind.isFile())
@@ -143,13 +145,19 @@ function* visitEntry(
   }
 }
 
-/** Packages that link to each other (`node_modules`) would be found on every way through them: a folder may be reached by one link. */
+/**
+ * Returns why a link to a directory is not followed, or null if it is. A path may contain only one such link. Otherwise
+ * packages that link to each other (`node_modules`) would be found once for every route through them.
+ */
 function whyNotInto({ above, linked }: Place, path: string): string | null {
   if (above.includes(path)) return 'a symbolic link to one of its parent directories';
   return linked ? 'a symbolic link to a directory, inside another linked directory' : null;
 }
 
-/** Where a link leads, in the end, or why it is not followed. One that leads to no file of the folder stands for none of its data. */
+/**
+ * Returns the final target of a symbolic link, or why the link is not followed. Skipping a link that does not resolve
+ * to a file in the walked directory is harmless, because it represents none of that directory's data.
+ */
 function targetOf(
   { root }: Walk,
   link: string,

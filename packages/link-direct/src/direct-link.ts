@@ -33,12 +33,12 @@ export interface DirectLinkOptions {
   readonly note?: (fields: Readonly<Record<string, unknown>>, text: string) => void;
 }
 
-/** Whoever invents names cannot fill the log with them. */
+/** The limit on distinct rejections that are logged, so that a caller cannot flood the log by inventing names. */
 const strangersToldMax = 100;
 
 /**
- * The link port over WebSockets: each node dials one node of each other region, at the port where that listens for its
- * peers, and takes whoever dials in from a region that it knows. There is no log: what is lost, the replica pulls.
+ * Implements `RegionLink` over WebSockets. Each node dials the peer port of one node in every other region, and accepts
+ * connections from any region that it knows. The link keeps no log, so the node pulls any entries that were lost.
  */
 export class DirectLink implements RegionLink {
   readonly log: null = null;

@@ -7,7 +7,7 @@ export const linkProtocolVersion = 5;
 /** Where the peer listener of a node takes links. */
 export const linkPath = '/link';
 
-/** What each side says of itself, as JSON in the header {@link helloHeader} of the upgrade and of its answer. */
+/** Each side's description of itself, sent as JSON in the {@link helloHeader} of the upgrade request and response. */
 export interface LinkHello {
   readonly linkProtocolVersion: number;
   readonly cluster: string;
@@ -19,11 +19,11 @@ export interface LinkHello {
 }
 
 export const helloHeader = 'x-skerry-link';
-/** The region that whoever dials means to reach. */
+/** The header that names the region that the caller intends to reach. */
 export const wantedHeader = 'x-skerry-link-wanted';
 /** Present if the wanted region has been part of the caller's cluster. */
 export const establishedHeader = 'x-skerry-link-established';
-/** In the answer to an upgrade that is refused: `CODE: detail`. */
+/** The response header of a rejected upgrade, in the form `CODE: detail`. */
 export const refusalHeader = 'x-skerry-link-refusal';
 
 export type LinkRefusalCode =
@@ -39,7 +39,7 @@ export type LinkRefusalCode =
   | 'CUT'
   | 'OVERLOADED'
   | 'STOPPING'
-  /** No answer, or none of a link. */
+  /** There was no response, or the response did not come from a region link. */
   | 'UNREACHABLE';
 
 export interface LinkRefusal {

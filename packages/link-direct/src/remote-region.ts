@@ -47,7 +47,7 @@ export class RemoteRegion {
   #isEstablished = false;
   #cut = false;
   #stopped = false;
-  /** The last refusal noted, by contact, so that it is said once though dialling goes on. */
+  /** The last logged rejection code for each URL, so that repeated dials log it only once. */
   readonly #noted: Map<string, string> = new Map();
 
   constructor(options: RemoteRegionOptions) {

@@ -23,15 +23,15 @@ export interface ConnectorEvents {
 
 type Ending = 'closed' | 'denied';
 
-/** After two pings without an answer, or a byte of anything else, a server hangs: it is left in 2 to 3 s. */
+/** A server counts as hung after two pings during which it sent no bytes at all. The link leaves it within 2 to 3 s. */
 const serverPingMs = 1000;
 const silentPingsMax = 2;
 const dialTimeoutMs = 3000;
 
 /**
- * Keeps one connection to any of the servers, for ever. The library's own reconnecting is off: it would send what was
- * written during the outage long after, and restore subscriptions that may read from the wrong place. Here every
- * connection begins with nothing, and the parts of the link begin anew on it.
+ * Maintains one connection to any of the NATS servers, and reconnects indefinitely. The library's own reconnection is
+ * disabled, because it would send messages from the outage long afterward, and restore subscriptions that may read from
+ * the wrong position. Instead, each connection starts without state, and the link's components restart on it.
  */
 export class Connector {
   readonly #context: LinkContext;

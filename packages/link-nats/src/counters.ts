@@ -12,7 +12,7 @@ export interface LinkCounters {
   frames_dropped_cut_total: number;
   /** Not sent: too much of what was sent before has not left yet. */
   frames_dropped_unsent_total: number;
-  /** Not sent: larger than the limit, or in parts for a region of which no node has answered yet. */
+  /** Not sent: the frame exceeds the limit, or must be split and no node of the target region has responded yet. */
   frames_dropped_oversized_total: number;
   /** Came and was not delivered: from a region that is not known or is cut off. */
   frames_unwelcome_total: number;

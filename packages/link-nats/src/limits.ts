@@ -48,7 +48,7 @@ export interface NatsLinkTiming {
   readonly pingMs: number;
   /** A ping is given up after it. */
   readonly pingTimeoutMs: number;
-  /** So many pings in a row unanswered: the region is down. */
+  /** The number of consecutive missed pings after which a region counts as down. */
   readonly pingsMissedMax: number;
   /** Between checks that a reader has what its log holds. */
   readonly auditMs: number;

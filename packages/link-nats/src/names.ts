@@ -33,7 +33,10 @@ export class Names {
     return `${this.#root}.ping.${token(region)}`;
   }
 
-  /** One node of the region, as its answer to a ping names it. Frames and pings for it go below. */
+  /**
+   * The subject of one node, as given in its response to a ping. It prefixes the subjects of the node's frames and
+   * pings.
+   */
   node(region: RegionId, link: string): string {
     return `${this.#root}.node.${token(region)}.${link}`;
   }

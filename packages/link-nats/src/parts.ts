@@ -17,8 +17,9 @@ export function splitParts(bytes: Uint8Array, size: number): Part[] {
 }
 
 /**
- * Puts together what one sender sent in parts, one thing (`id`) at a time. A part that does not follow on what is
- * there is dropped with it: a first part begins anew, any other waits for the next first part.
+ * Reassembles the parts from one sender, one message (`id`) at a time. A part that does not continue the current
+ * message discards that message. If it is a first part, it starts a new message. Otherwise it is dropped, and the
+ * joiner waits for the next first part.
  */
 export class PartJoiner {
   readonly #bytesMax: number;

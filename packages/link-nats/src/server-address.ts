@@ -30,7 +30,10 @@ export function connectionTo(
   };
 }
 
-/** Where the address is an IP, the library lets Node look for "localhost" in the certificate. What it does not know it hands on to Node. */
+/**
+ * Checks the certificate against the server's actual host. For an IP address, the library would make Node check it
+ * against "localhost". The library passes unknown options, such as this one, to Node.
+ */
 function checkedAs(server: string): Pick<TlsConnectionOptions, 'checkServerIdentity'> {
   const host = server.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
   return {
@@ -44,7 +47,7 @@ function checkedAs(server: string): Pick<TlsConnectionOptions, 'checkServerIdent
   };
 }
 
-/** Node believes no others once it is told some; those of `NODE_EXTRA_CA_CERTS` stay, too. */
+/** Adds Node's root CAs and those of `NODE_EXTRA_CA_CERTS`, because Node trusts no other CA once `ca` is set. */
 function withKnown(ca: string): string {
   const extra = process.env['NODE_EXTRA_CA_CERTS'];
   return [ca, ...rootCertificates, ...(extra === undefined ? [] : [readFileSync(extra, 'utf8')])].join('\n');

@@ -46,9 +46,11 @@ function encodeMessages(messages: readonly (ClientMessage | ServerMessage)[], by
 }
 
 /**
- * What a client sent. A request that is bad by itself comes as {@link RefusedRequest}, to be answered with that error;
- * a frame that is bad as such throws {@link ProtocolError}, and the connection ends. Bytes are views of the frame.
- * Limits of keys, values and counts are the replica's to check; the frame's size bounds what is built here.
+ * Decodes a frame from a client. An invalid request becomes a {@link RefusedRequest}, and the server responds with its
+ * error. An invalid frame throws {@link ProtocolError}, and the server closes the connection.
+ *
+ * Byte arrays in the result are views of the frame. The node checks the limits on keys, values and counts later. Here,
+ * only the frame's size bounds the result.
  */
 export function decodeClientFrame(
   bytes: Uint8Array,
@@ -71,7 +73,7 @@ function readServerMessage(wire: readonly Wire[]): ServerMessage {
   return { kind: 'answer', requestId: requestIdLayout.read(wire[1]), answer: answerLayout.read(wire[2]) };
 }
 
-/** Throws the error that a node would answer with, for an operation that it could not read. */
+/** Throws the error that a node would return if it could not decode the operation. */
 export function checkOperation(operation: Operation | ControlOperation): void {
   try {
     operationLayout.read(operationLayout.write(operation));

@@ -31,7 +31,7 @@ export interface HttpKeyResponse {
   /** For the ticket of a transaction, as in the transaction's own response. */
   readonly succeeded?: boolean;
   readonly results?: readonly HttpTxnResult[];
-  /** The region that gave the answer, also in the header `Skerry-Region` of every answer. */
+  /** The region that served the request. Every response also has it in the `Skerry-Region` header. */
   readonly region: string;
 }
 

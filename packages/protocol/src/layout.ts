@@ -3,8 +3,8 @@ import type { ErrorCode } from '@skerry/api';
 import { invalidText, type Wire } from './wire.ts';
 
 /**
- * Why a message is not taken. Thrown inside the codec only: of a request that is bad by itself it becomes that
- * request's answer, of anything else the end of the connection.
+ * The reason why a message is rejected. It is thrown only inside the codec. If only one request is invalid, it becomes
+ * that request's error response. In every other case, it closes the connection.
  */
 export class Refusal extends Error {
   readonly code: ErrorCode;
@@ -15,7 +15,10 @@ export class Refusal extends Error {
   }
 }
 
-/** How one type of field stands in a positional array. `read` throws {@link Refusal} on everything that `schemas.ts` refuses. */
+/**
+ * The encoding of one field type in a positional array. `read` throws {@link Refusal} for everything that `schemas.ts`
+ * rejects.
+ */
 export interface Field<T> {
   /** For packages/protocol/README.md. */
   readonly name: string;

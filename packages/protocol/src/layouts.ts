@@ -406,7 +406,7 @@ const seenPartition = record<SeenMessage['partitions'][number]>('seen partition'
   promoted: dot,
 });
 
-/** For packages/protocol/README.md: everything that stands in messages as an array of its fields. */
+/** The records that messages encode as arrays of their fields, for packages/protocol/README.md. */
 export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>[] = [
   writeIdLayout,
   after,

@@ -45,13 +45,13 @@ export interface RequestMessage {
   readonly regions?: RegionCount;
 }
 
-/** No answer is wanted any more; also ends a watch. None is owed, one may still come. */
+/** Cancels a request or ends a watch. The node no longer has to respond, but a response may still arrive. */
 export interface CancelMessage {
   readonly kind: 'cancel';
   readonly requestId: RequestId;
 }
 
-/** Answered by a pong with the same nonce, before anything that takes time: finds half-open connections. */
+/** Detects half-open connections. The node replies with a pong that has the same nonce, ahead of any slow work. */
 export interface PingMessage {
   readonly kind: 'ping';
   readonly nonce: number;
@@ -113,8 +113,9 @@ export interface RegionClients {
 }
 
 /**
- * What the node has applied, before the answers of a turn in which it changed, and after the welcome: the client folds it
- * into its session's token once it is handed an answer of this node. Partitions that did not change may be left out.
+ * Reports what the node has applied. The node sends it after the welcome, and before the responses of any turn in which
+ * that changed. The client merges it into its session token when it delivers a response from this node. Unchanged
+ * partitions may be omitted.
  */
 export interface SeenMessage {
   readonly kind: 'seen';
@@ -188,8 +189,8 @@ export interface PongMessage {
 }
 
 /**
- * In place of a request that is bad by itself in a frame that is good otherwise: to be answered with this error; the
- * connection goes on.
+ * Replaces an invalid request in an otherwise valid frame. The server responds with this error and keeps the connection
+ * open.
  */
 export interface RefusedRequest {
   readonly kind: 'refused';

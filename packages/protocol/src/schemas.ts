@@ -498,7 +498,7 @@ export const operationSchema: z.ZodType<Operation | ControlOperation> = operatio
 >;
 export const answerSchema: z.ZodType<Answer> = answer satisfies Matching<Answer, typeof answer>;
 
-/** What `GET /v1/status` answers. */
+/** The response of `GET /v1/status`. */
 export const statusAnswerSchema: z.ZodType<Extract<Answer, { kind: 'status' }>> = statusAnswer;
 
 /** JSON Schema of `schema` as it stands on a wire that carries JSON; bytes are described as base64. */

@@ -7,14 +7,15 @@ import { operandLayout, stepLayout, stepResultLayout } from './program-layouts.t
 import { clientMessageSchema, jsonSchemaOf, serverMessageSchema } from './schemas.ts';
 
 /**
- * The messages and their layout, by version of the protocol. When this fails: raise `protocolVersion`, add a line here,
- * and say in CHANGELOG and packages/protocol/README.md what changed. The hash of a version that was not released yet may change, and that of a
- * released one where whoever does not know the rest is never sent it (see `later-types.ts`).
+ * The hash of the messages and their layout, by protocol version. If this test fails, raise `protocolVersion`, add a
+ * line here, and describe the change in CHANGELOG and packages/protocol/README.md. The hash of an unreleased version
+ * may change. The hash of a released version may change only if the additions are never sent to a peer that does not
+ * know them (see `later-types.ts`).
  */
 const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
-  // Version 2 grows by operations, which an older node answers with UNKNOWN_OPERATION, and by messages and fields that are sent only
-  // after the other side has announced them (`added-fields.ts`).
+  // Version 2 may gain operations, which an older node rejects with UNKNOWN_OPERATION. It may also gain messages and
+  // fields that are sent only after the other side has announced them (`added-fields.ts`).
   2: '24d2875139beb24d4b364c04e509381a',
 };
 

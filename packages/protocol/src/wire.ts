@@ -5,12 +5,15 @@ import { ProtocolError } from './protocol-error.ts';
 /** What a frame is made of: the part of MessagePack that needs no extension and no map. */
 export type Wire = null | boolean | number | string | Uint8Array | readonly Wire[];
 
-/** Nesting of arrays in a frame. The deepest message (status: frame, message, answer, status, partitions, one, voters) has 7. */
+/**
+ * The limit on nested arrays in a frame. The deepest message, a status, has 7 levels: frame, message, response, status,
+ * partitions, partition and voters.
+ */
 export const wireDepthMax = 10;
 
 /**
- * Stands for a text that is not UTF-8. It holds a lone surrogate, so no text that was decoded equals it, and whoever
- * checks a text for well-formedness refuses it.
+ * Replaces a string that is not valid UTF-8. It is a lone surrogate, so it differs from every decoded string and fails
+ * every check for well-formed text.
  */
 export const invalidText = '\ud800';
 

@@ -50,14 +50,14 @@ export class RaftCore {
   termLastLed: Term;
   /** Ticks since the election timer was set: by contact with a leader, a vote given or a campaign. */
   electionElapsed = 0;
-  /** Drawn anew whenever the timer is set (section 5.2). */
+  /** Chosen at random each time the election timer is reset (section 5.2). */
   electionTimeoutTicks: number;
   heartbeatElapsed = 0;
   /** The transport saw the leader's connection break and nothing came from a leader since. */
   leaderSuspected = false;
   /** Campaigns since this node last knew a leader or gave a vote. */
   campaigns = 0;
-  /** Answers to the current campaign, this node's own included once that counts. */
+  /** The responses to the current campaign. They include this node's own vote once that counts. */
   readonly votes: Map<NodeId, boolean> = new Map();
 
   /** Leader: every other member; else empty. */

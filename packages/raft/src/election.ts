@@ -164,7 +164,7 @@ export function ownVoteDurable(core: RaftCore, term: Term, vote: NodeId | null):
   countVotes(core);
 }
 
-/** "Would you vote for me?" Neither term nor vote changes by answering. */
+/** Tells a pre-candidate whether this node would vote for it. Responding changes neither the term nor the vote. */
 export function handlePreVote(core: RaftCore, message: PreVoteMessage): void {
   const granted =
     message.term > core.term &&
@@ -236,7 +236,7 @@ export function commitKnown(core: RaftCore): { commit: LogIndex; commitTerm: Ter
   return { commit: core.log.commit, commitTerm: core.log.termAt(core.log.commit) };
 }
 
-/** That an entry is committed stays true in every term, so this is learned from whoever says it. */
+/** Adopts the commit index from any sender, because a committed entry stays committed in every term. */
 export function learnCommit(core: RaftCore, message: CommitKnown): void {
   if (message.commit <= core.log.commit || core.log.term(message.commit) !== message.commitTerm) return;
   core.log.commitTo(message.commit);

@@ -11,11 +11,11 @@ export interface RaftLogOptions {
 }
 
 /**
- * The log as this node believes it to be: what is durable (read through the owner's LogReader), what was handed
- * out to persist, and what will be. Invariants:
+ * This node's view of the log: the durable entries (read through the owner's `LogReader`), the entries that were handed
+ * out to persist, and those that have yet to be. Invariants:
  * 1. base <= applied <= delivered <= commit <= lastIndex
  * 2. durable <= handed <= lastIndex
- * 3. Every entry beyond `durable` is in the cache, and the reader is asked only for what lies before the cache.
+ * 3. Every entry beyond `durable` is in the cache, and the reader is used only for entries before the cache.
  */
 export class RaftLog {
   /** Outstanding persists; here, because replacing entries changes what their acknowledgements mean. */

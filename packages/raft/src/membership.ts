@@ -9,16 +9,17 @@ import { standDown } from './transfer.ts';
 import type { ConfigChange, ConfigState, Entry, ProposeRefusal } from './types.ts';
 
 /*
- * A configuration comes into force when its entry is handed out as committed. That is safe although the paper
- * (section 6) uses it from when it is appended, because
- * - at most one configuration entry is not in force at the leader, and none is proposed before the leader has
- *   committed in its own term (Ongaro 2015);
- * - whoever holds the entry that leaves a joint configuration also knows that the one that entered it is
- *   committed, over restarts too: the commit index is persisted with the entries;
- * - a node does not campaign while it knows of a committed configuration that is not in force with it.
- * What came into force is remembered over a restart: that it is committed is persisted at once, not with the next
- * entry, which in a quiet group may never come. Otherwise whoever starts again after the end of a joint configuration
- * would ask its outgoing voters again, of whom a majority may have been lost since.
+ * A configuration takes effect when its entry is handed out as committed, whereas the paper (section 6) uses it as soon
+ * as it is appended. This is safe for three reasons:
+ * - The leader has at most one configuration entry that is not in effect, and proposes none before it has committed an
+ *   entry in its own term (Ongaro 2015).
+ * - A node that has the entry that leaves a joint configuration also knows that the entry that entered it is committed.
+ *   This holds across restarts, because the commit index is persisted with the entries.
+ * - A node does not campaign while it knows of a committed configuration that it has not put into effect.
+ *
+ * When a configuration takes effect, the node persists the commit index immediately instead of with the next entry,
+ * which may never arrive in an idle group. Otherwise a node that restarts after a joint configuration has ended would
+ * request votes from the outgoing voters again, and a majority of them may have been lost since.
  */
 
 /** Why the leader cannot propose a configuration change now; null if it can. */

@@ -9,9 +9,9 @@ interface Envelope {
 }
 
 /**
- * What the sender knows to be committed; said by leaders, and in everything about elections. A node whose log has that entry may
- * commit it too. Without this a group can stand still: a leader that was removed from it knows that the new
- * configuration is committed, and those who would have to elect another one wait for votes by the old one.
+ * The latest entry that the sender knows to be committed. Leaders send it, and so does every election message. A node
+ * whose log has that entry may commit it too. Without this, a group could stall: only a removed leader would know that
+ * the new configuration is committed, while the remaining nodes would wait for votes under the old configuration.
  */
 export interface CommitKnown {
   readonly commit: LogIndex;
@@ -54,14 +54,14 @@ export interface AppendMessage extends Envelope {
 }
 
 /**
- * The leader tells one that is in step how far is committed. Nobody answers: where it is lost, or comes before the entry,
- * the next append or heartbeat says it again.
+ * Sends the leader's commit index to an up-to-date follower. There is no response. If the message is lost or arrives
+ * before the entry, the next append or heartbeat repeats the index.
  */
 export interface CommitMessage extends Envelope, CommitKnown {
   readonly kind: 'commit';
 }
 
-/** Also answers `snapshot`. */
+/** The response to an `append` or a `snapshot`. */
 export interface AppendResponseMessage extends Envelope {
   readonly kind: 'appendResponse';
   readonly rejected: boolean;

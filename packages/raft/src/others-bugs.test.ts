@@ -157,7 +157,7 @@ describe('bugs of others', () => {
     const group = new Group();
     const old = group.elect('a');
     group.propose('a', 'x');
-    // The disk of a takes writes and completes none; its network and clock go on.
+    // The disk of node a accepts writes but never completes them. Its network and clock keep working.
     for (let i = 0; i < 4 * testTicks.electionTicksMax; i++) {
       for (const node of group.nodes.values()) node.raft.tick();
       for (let moved = true; moved;) {
@@ -282,7 +282,7 @@ describe('bugs of others', () => {
   it('etcd #20418: a leader that slept does not answer a read by the heartbeats of before', () => {
     const group = new Group();
     const old = group.elect('a');
-    // Before it sleeps, a asked with a round; the answers are still under way.
+    // Node a starts a ReadIndex round before it is paused. The responses are still in transit.
     old.raft.readIndex(1);
     old.run();
     const held: Message[] = [];
@@ -293,7 +293,7 @@ describe('bugs of others', () => {
     group.tick(2 * testTicks.electionTicksMax, ['b', 'c']);
     const leader = group.leader();
     expect(leader?.id).not.toBe('a');
-    // a wakes up, asks again, and then gets the old answers.
+    // Node a resumes, starts another round, and then receives the old responses.
     old.raft.readIndex(2);
     old.run();
     for (const message of held) if (message.kind === 'heartbeatResponse') old.raft.step(message);

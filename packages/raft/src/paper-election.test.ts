@@ -19,7 +19,7 @@ function voteOf(from: string, to: string, fields: Partial<VoteMessage> = {}): Vo
   };
 }
 
-/** What `node` answers to a vote request, once its disk has it. */
+/** Returns the messages that `node` sends in response to a vote request, once its vote is durable. */
 function answerTo(node: TestNode, request: Message): Message[] {
   node.outbox = [];
   node.raft.step(request);

@@ -17,11 +17,11 @@ export class Progress {
   /** The next entry to send. In `replicate` it runs ahead of `match` by what is in flight. */
   next: LogIndex;
   state: ProgressState = 'probe';
-  /** `probe`: an append is out; nothing more is sent until it or a heartbeat is answered. */
+  /** In `probe`: an append is in flight, and the leader sends no other until it or a heartbeat gets a response. */
   paused = false;
   /**
-   * `probe`: entries were sent. Heartbeats overtake them on a slow line, so what follows until they are answered is empty; the same
-   * entries again and again would fill it.
+   * In `probe`: entries were sent, so further appends are empty until those get a response. Heartbeats overtake entries
+   * on a slow link, and resending the same entries after each heartbeat would saturate it.
    */
   probed = false;
   /** An append is due even if it carries nothing new: to find where the logs match, or whether one was lost. */
@@ -32,7 +32,7 @@ export class Progress {
   snapshotIndex: LogIndex = 0 as LogIndex;
   /** When the leader last heard from the member; at first, when it began to watch it. */
   contactTick: number;
-  /** The newest ReadIndex round that the member answered. */
+  /** The newest ReadIndex round that the member has acknowledged. */
   roundAcked = 0;
   readonly inflights: Inflights;
 
@@ -82,8 +82,9 @@ export class Progress {
   }
 
   /**
-   * An append after `rejected` did not match; the logs may match at `hint`. False if the answer is stale: answers
-   * overtake each other, and a window of appends that follow a lost one is rejected as often as it has messages.
+   * Handles the rejection of an append whose `prevIndex` was `rejected`. The logs may match at `hint`. Returns false if
+   * the response is stale: responses can be reordered, and every in-flight append that follows a lost one is rejected
+   * separately.
    */
   rejected(rejected: LogIndex, hint: LogIndex): boolean {
     switch (this.state) {

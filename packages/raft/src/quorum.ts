@@ -15,7 +15,7 @@ export function quorumReached(config: ConfigState, reachedBy: ReachedBy): number
   return Math.min(incoming, majorityReached(config.votersOutgoing, reachedBy));
 }
 
-/** Counting the votes of `config`; a voter that is not in `votes` has not answered. */
+/** Counts the votes under `config`. A voter that is missing from `votes` has not responded yet. */
 export function voteResult(config: ConfigState, votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   const incoming = majorityVote(config.voters, votes);
   const outgoing = majorityVote(config.votersOutgoing, votes);

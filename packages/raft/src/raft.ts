@@ -103,8 +103,9 @@ export class Raft {
   }
 
   /**
-   * Asks from where on reads are linearizable (thesis 6.4); a `ReadState` with `context` answers, however long
-   * that takes, and fails only if leadership changes. All that is asked before the next `takeOutput` shares one round. `context` is unique among the calls on this value.
+   * Requests the index from which reads are linearizable (thesis 6.4). The result is a `ReadState` with the same
+   * `context`. The request has no timeout, and fails only if leadership changes. All requests before the next
+   * `takeOutput` share one round. `context` must be unique among the calls on this instance.
    */
   readIndex(context: number): void {
     this.#core.reads.contexts.push(context);
@@ -143,8 +144,8 @@ export class Raft {
   }
 
   /**
-   * The disk is full and persists wait for space. A leader goes on leading, so that reads are served where all disks
-   * are full; the owner hands leadership to a node with space if there is one.
+   * Reports whether the disk is full, so that persists wait for space. A leader keeps leading, so that reads are served
+   * even if all disks are full. The owner transfers leadership to a node with free space if there is one.
    */
   setStorageFull(full: boolean): void {
     this.#core.storageFull = full;

@@ -6,9 +6,9 @@ import type { RemoteRead } from './read-queues.ts';
 import type { LogIndex } from './types.ts';
 
 /*
- * ReadIndex, thesis 6.4. A leader that has committed an entry of its own term knows what is committed, unless it
- * has been deposed without noticing. So it notes its commit index, asks a majority whether it still leads, and with
- * their answers the noted index is good for every read that was asked before the question left.
+ * ReadIndex (thesis 6.4). A leader that has committed an entry of its own term knows what is committed, unless it has
+ * been deposed without noticing. It therefore records its commit index and confirms its leadership with a majority. The
+ * recorded index is then valid for every read that was requested before that round of heartbeats was sent.
  */
 
 const repeatAfterHeartbeats = 3;
@@ -62,7 +62,7 @@ export function broadcastHeartbeat(core: RaftCore): void {
   }
 }
 
-/** Answers the rounds that a majority has confirmed. A later round's confirmation is an earlier one's too. */
+/** Completes the rounds that a majority has confirmed. Confirming a round also confirms all earlier rounds. */
 export function confirmRounds(core: RaftCore): void {
   if (core.reads.rounds.size === 0) return;
   const confirmed = quorumReached(core.config, core.roundOf);
@@ -97,7 +97,7 @@ export function repeatForwarded(core: RaftCore): void {
   if (newest !== undefined) askLeader(core, leader, newest);
 }
 
-/** Leadership changed: nothing that waits can be answered any more. What was only asked is asked anew. */
+/** Fails the reads in progress after a leadership change. Reads that are only queued stay queued for the next round. */
 export function failReads(core: RaftCore): void {
   for (const round of core.reads.rounds.values()) {
     failContexts(core, round.contexts);

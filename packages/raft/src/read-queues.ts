@@ -42,8 +42,8 @@ export class ReadQueues {
   }
 
   /**
-   * A name for a request that no earlier life of this node used either: the answer to a request from before a
-   * restart may still be under way, and matched with a new request it would allow a stale read (etcd #20418).
+   * Returns a request ID that this node has not used, even before a restart. The response to a request from before a
+   * restart may still be in transit, and matching it with a new request would allow a stale read (etcd #20418).
    */
   requestNext(): number {
     if (this.#requestCount === requestsPerDraw) {

@@ -155,6 +155,7 @@ export function peerUnreachable(core: RaftCore, peer: Progress): void {
 export function snapshotReported(core: RaftCore, peer: Progress, ok: boolean): void {
   if (peer.state !== 'snapshot') return;
   peer.becomeProbe(logIndex((ok ? peer.snapshotIndex : peer.match) + 1));
-  // The next heartbeat's answer gives the follower time to install it, and a failed transfer time to recover.
+  // Wait for the next heartbeat response. This gives the follower time to install the snapshot, or to recover from a
+  // failed transfer.
   peer.paused = true;
 }

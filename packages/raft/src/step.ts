@@ -117,7 +117,7 @@ function stepSameTerm(core: RaftCore, message: Message): void {
   }
 }
 
-/** An answer to this node as leader of this term. */
+/** Handles a response that is addressed to this node as the leader of the current term. */
 function stepLeader(core: RaftCore, message: AppendResponseMessage | HeartbeatResponseMessage): void {
   const peer = core.peers.get(message.from);
   if (core.role !== 'leader' || peer === undefined) return;

@@ -76,7 +76,7 @@ export interface LogReader {
   firstIndex(): LogIndex;
   /** The last entry available; the snapshot index, or 0, when there is none. */
   lastIndex(): LogIndex;
-  /** Answers for `firstIndex() - 1` as well; undefined if compacted or beyond the end. */
+  /** Returns an entry's term, also for `firstIndex() - 1`, or undefined if the index is compacted or beyond the end. */
   term(index: LogIndex): Term | undefined;
   /** Entries of `from` to `toExclusive`, cut off at `bytesMax` of data; at least one if there is any. */
   entries(from: LogIndex, toExclusive: LogIndex, bytesMax: number): Entry[];
@@ -96,7 +96,7 @@ export interface RaftOptions {
   readonly electionTicksMax: number;
   /** Data in one append message; an entry that is larger goes alone. */
   readonly appendBytesMax: number;
-  /** Append messages sent to one follower and not yet answered. */
+  /** The limit on append messages to one follower that have no response yet. */
   readonly inflightAppendsMax: number;
   /** Data of those messages; at least `appendBytesMax`. */
   readonly inflightBytesMax: number;
@@ -141,7 +141,10 @@ export type ProposeResult =
   | { readonly ok: true; readonly index: LogIndex; readonly term: Term }
   | { readonly ok: false; readonly reason: ProposeRefusal; readonly leader: NodeId | null };
 
-/** Answer to `readIndex`: reads are linearizable once `index` is applied; null: failed, ask again. */
+/**
+ * The result of `readIndex`. Reads are linearizable once `index` is applied. If it is null, the request failed and
+ * should be retried.
+ */
 export interface ReadState {
   readonly context: number;
   readonly index: LogIndex | null;
@@ -158,7 +161,7 @@ export interface SoftState {
 export type ProgressState =
   /** Its end is unknown: one append at a time until one matches. */
   | 'probe'
-  /** Appends are sent ahead of their answers. */
+  /** The leader pipelines appends without waiting for their responses. */
   | 'replicate'
   /** It needs entries that were compacted; nothing is sent until the snapshot was installed or has failed. */
   | 'snapshot';

@@ -3,7 +3,7 @@ import { election } from './election.ts';
 import { lock } from './lock.ts';
 import { MemoryDb } from './testing/memory-db.ts';
 
-/** Lets all promises that can go on do so. */
+/** Waits one event-loop iteration, so that all pending promise callbacks run. */
 const turn = (): Promise<void> =>
   new Promise((resolve) => {
     setImmediate(resolve);

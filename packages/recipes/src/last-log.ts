@@ -82,7 +82,7 @@ function openEnd(key: string, { outcome, ticket, region }: Response<Uint8Array>)
   });
 }
 
-/** Complete lines with their line ends. */
+/** Returns the complete lines of `text`, each with its newline. */
 function linesOf(text: string): string[] {
   return text.slice(0, text.lastIndexOf('\n') + 1).match(/[^\n]*\n/g) ?? [];
 }

@@ -1,12 +1,12 @@
 import { ByteReader, ByteWriter, crc32, DecodeError, hashText, utf8Encode } from '@skerry/base';
 
 /**
- * How far a log has been returned, in a form that finds the place again in a log that has grown, whose beginning has
- * been rotated away, or of which the caller holds an older copy.
+ * Records how much of a log has been returned. The position can be found again after the log has grown or its beginning
+ * has been rotated out, and in an older copy of the log.
  *
- * Line numbers alone break with rotation, and time stamps with two records of one second. So the position is a number
- * of records together with what they were: hashes of the first records (has the beginning gone?) and of the last
- * {@link tailMax} that were returned (where do they end now?).
+ * Line numbers break on rotation, and timestamps break when two records share a second. The position is therefore a
+ * record count plus two lists of hashes. Hashes of the first records detect a rotation, and hashes of the last {@link
+ * tailMax} returned records locate where those records end now.
  */
 export interface LogPosition {
   /** Records returned so far, over all rotations. For people. */
@@ -55,11 +55,12 @@ export class HashedLog {
 }
 
 /**
- * Index in `log` of the first record that was not returned before: 0 if none of them was, `log.length` if all were.
+ * Returns the index in `log` of the first record that has not been returned yet: 0 if none was returned, and
+ * `log.length` if all were.
  *
- * Where the log repeats itself so exactly that several places fit (hundreds of equal records across a rotation), the
- * earliest is taken: then records may be returned twice, and none is lost. A new log is taken for an older copy as long
- * as all of its records equal the first ones of the log before it, which records with time stamps do not.
+ * If several places match (hundreds of identical records across a rotation), the earliest is chosen, so records may be
+ * returned twice but are never lost. A new log is mistaken for an older copy while all its records equal the first
+ * records of the previous log. This does not happen if the records have timestamps.
  */
 export function findPosition(log: HashedLog, position: LogPosition): number {
   const { length, head, tail } = position;

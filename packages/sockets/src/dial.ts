@@ -6,9 +6,9 @@ import { separatePem } from './tls/certificates.ts';
 import type { LiveCertificates } from './tls/live-certificates.ts';
 import { setProof } from './tls/proof.ts';
 
-/** Certificates of whoever calls, in PEM. */
+/** The caller's TLS certificates and key, in PEM format. */
 export interface CallerTls {
-  /** Of the authorities that are believed; absent: those that Node knows. */
+  /** The certificates of the trusted CAs. The default is Node's own list. */
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
@@ -59,8 +59,8 @@ const always: ClientOptions = {
 export const nodeAddresses: AddressCache = /* @__PURE__ */ new AddressCache(resolveIsolated);
 
 /**
- * One node dials another. With certificates, each proves who it is: what the other one has proven is known by
- * {@link proofOfWebSocket} once the socket is open, and whoever uses the socket must look at it first.
+ * Opens a WebSocket from one node to another. With certificates, both sides authenticate. Once the socket is open, the
+ * caller must check the peer's identity with {@link proofOfWebSocket} before it uses the socket.
  */
 export function dialNode(
   url: string | URL,

@@ -26,7 +26,7 @@ export function makeServer(
     { requestCert: callers !== 'none', rejectUnauthorized: callers === 'required', ALPNProtocols: alpn },
     handler,
   );
-  // Connections that there are go on with the certificate that they began with.
+  // Existing connections keep the certificate with which they were established.
   certificates.follow(({ ca, cert, key }) => server.setSecureContext({ ca, cert, key }));
   answerPlainText(server);
   return server;

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** Requests of one connection that are carried out side by side. Their answers are kept until the caller reads them. */
+/** The limit on concurrent requests per connection. Their responses stay in memory until the caller reads them. */
 const atOnceMax = 16;
 /** Requests that wait for their turn; at so many the connection is not read until half of them had it. */
 const waitingMax = 64;
@@ -9,8 +9,8 @@ const waitingMax = 64;
 const startsPerTurn = 128;
 
 /**
- * The requests of one connection. HTTP lets a caller send the next ones ahead of the answers, and read no answer: 5,000
- * reads of 512 KiB that were all carried out at once took gigabytes.
+ * Limits the concurrent requests of one connection. HTTP pipelining lets a caller send many requests without reading
+ * any response. Without a limit, 5,000 reads of 512 KiB would take gigabytes of memory.
  */
 class Pipeline {
   readonly #socket: Socket;

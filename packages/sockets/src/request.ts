@@ -12,7 +12,7 @@ export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly signal?: AbortSignal;
-  /** Default: what Node believes. */
+  /** By default, the request trusts the CAs that Node trusts. */
   readonly tls?: CallerTls | undefined;
   readonly accessToken?: AccessToken | undefined;
 }
@@ -42,7 +42,7 @@ export async function request(
     const sent = secureRequest(url, { ...tlsOptionsOf(tls), ...rest, agent: false }, (response) => {
       const { statusCode: status = 500, headers } = response;
       const given = Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]);
-      // There are answers that have no body, and others that are larger than memory.
+      // Some responses have no body. The others are streamed, because a body can be larger than memory.
       const content = [204, 304].includes(status) ? null : (Readable.toWeb(response) as ReadableStream<Uint8Array>);
       resolve(new Response(content, { status, headers: given }));
     });

@@ -1,7 +1,8 @@
 // @ts-check
 /**
- * Opens a data file before the node itself does, in a process that may die of it. Plain JavaScript, so that it runs
- * from the sources and from a build alike. Asked by one message of the parent, answers with one, and ends:
+ * Opens a data file before the node does, in a child process, because a damaged file can crash the process. This is
+ * plain JavaScript, so that it runs both from source and from a build. It receives one message from the parent, sends
+ * one response and exits:
  * `{ path, budgetMs, critical: base64[] }` -> `{ kind: 'sound' | 'damaged' | 'failed', ... }`.
  */
 import { open } from 'lmdb';

@@ -1,7 +1,10 @@
 // @ts-check
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
-/** What is wrong with the file, and where. Everything in this folder throws it for damage, and only for damage. */
+/**
+ * Describes corruption in the file and its location. All modules in this directory throw it for corruption, and for
+ * nothing else.
+ */
 export class Damage extends Error {
   /** @param {string} message @param {string} where */
   constructor(message, where) {

@@ -24,7 +24,7 @@ async function fill(folder: string): Promise<void> {
   await storage.close();
 }
 
-/** The same file, kept as bytes, since a temporary folder lives for one test. */
+/** The contents of the undamaged files, kept in memory because a temporary directory lasts for only one test. */
 let sound: { readonly data: Buffer; readonly identity: Buffer };
 beforeAll(async () => {
   const folder = createTestDirectory('storage');

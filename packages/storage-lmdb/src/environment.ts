@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
 import type { EncodedBatch } from './record.ts';
 
-/** The one LMDB environment of a folder. Keys and values are bytes; LMDB orders keys byte by byte. */
+/** The LMDB environment of a data directory. Keys and values are bytes, and LMDB orders keys bytewise. */
 export type Environment = RootDatabase<Uint8Array, Uint8Array>;
 
 export const dataFileName = 'data.mdb';
@@ -66,12 +66,12 @@ const pageError = /Attempting to write page at position .*$/s;
 const pageErrorBytes = 100;
 
 /**
- * Whether LMDB can go on after a write that the system refused for want of space. Two of its errors are beyond repair:
+ * Whether LMDB is still usable after a write failed for lack of disk space. Two of its errors are unrecoverable:
  *
- * - lmdb-js 3.5.6 prints what it says of the page into 100 bytes (`mdb_page_flush`), and among the numbers are two that it
- *   never set. With large ones the text is longer, and what lies behind it in memory is overwritten.
- * - Without that text it was not a page of data: if it was the one that names the newest tree, LMDB takes no transaction
- *   any more (MDB_PANIC), and lmdb-js never answers the next one.
+ * - lmdb-js 3.5.6 formats its message about the page into a 100-byte buffer (`mdb_page_flush`), and two of the numbers
+ *   in it are uninitialized. If they are large, the message overflows the buffer and corrupts memory.
+ * - Without that message, the failed write was not a data page. If it was the meta page, LMDB rejects all further
+ *   transactions (MDB_PANIC), and the next one never completes in lmdb-js.
  */
 export function survivesFullDisk(error: unknown): boolean {
   const text = pageError.exec((error as Error).message)?.[0];

@@ -1,11 +1,11 @@
 /**
- * Why a folder could not be opened as a storage. A damaged folder is not among these: that is a `StorageCorruptError`
- * of `@skerry/replica`, whose {@link corruptCode} stands beside these codes in logs and exit messages.
+ * The reason why a data directory could not be opened. Corruption is reported separately, as a `StorageCorruptError` of
+ * `@skerry/replica`. Its {@link corruptCode} appears in logs and exit messages in the same way as these codes.
  */
 export type StorageOpenErrorCode =
-  /** Another process (its pid is in the message), or this one, has the folder open. */
+  /** This process or another one has the directory open. The message contains the other process's PID. */
   | 'FOLDER_IN_USE'
-  /** The folder is not there, or holds no storage, and `create` was false. */
+  /** The directory does not exist or contains no storage, and `create` was false. */
   | 'FOLDER_MISSING'
   /** The integrity check could not run to its end, which says nothing about the data. */
   | 'CHECK_FAILED'

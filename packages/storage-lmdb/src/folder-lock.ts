@@ -49,7 +49,7 @@ function removeStale(path: string, folder: string): void {
   const content = readOrNull(path);
   if (content === null) return;
   refuseIfAlive(content, folder);
-  // Another opener may have found the same stale lock, and replaced it already: whoever moves a live one puts it back.
+  // Another process may already have replaced the same stale lock. If the moved lock turns out to be live, restore it.
   const movedPath = `${path}.${randomUUID()}`;
   try {
     renameSync(path, movedPath);

@@ -49,8 +49,8 @@ export interface GroupCommitStats {
 }
 
 /**
- * Told on {@link commitChannel} of each transaction that was committed. Times by `performance.now()`, so that whoever
- * listens can lay them beside what else happened in the process.
+ * Published on {@link commitChannel} for each committed transaction. Times come from `performance.now()`, so that a
+ * subscriber can correlate them with other events in the process.
  */
 export interface CommitMessage {
   readonly startMs: number;

@@ -9,7 +9,7 @@ import { dataFileName } from './environment.ts';
 import { StorageOpenError } from './errors.ts';
 import { decodeKey, encodeKey } from './record.ts';
 
-/** How a folder is checked before it is opened. All pages that lead to records are checked in any case. */
+/** Options for the check before a data directory is opened. All pages that lead to records are always checked. */
 export interface VerifyOptions {
   /** Records are checked until this is used up, in key order. Default 600 ms. 0: only the critical ones. */
   readonly budgetMs?: number;
@@ -56,8 +56,9 @@ type Answer =
   | { readonly kind: 'interrupted'; readonly message: string };
 
 /**
- * Checks a folder in a child process, since LMDB answers some damage with SIGBUS, which nothing can catch. Throws
- * `StorageCorruptError` if the data is damaged or the child died of it. A folder without data needs no child.
+ * Checks a data directory in a child process, because some corruption makes LMDB raise SIGBUS, which cannot be caught.
+ * Throws `StorageCorruptError` if the data is corrupt or crashed the child. A directory without data needs no child
+ * process.
  */
 export async function verifyFolder(folder: string, options: VerifyOptions = {}): Promise<VerifyReport> {
   const path = join(folder, dataFileName);
@@ -135,7 +136,7 @@ function ask(
     });
     child.once('close', (code, signal) => {
       clearTimeout(timer);
-      // Has no effect after an answer.
+      // This has no effect if the child has already responded.
       const how = signal === null ? `exited with code ${code}` : `was killed by ${signal}`;
       const message = `the process that checked ${request.path} ${how} ${output}`.trim();
       if (signal !== null && crashSignals.has(signal)) reject(new StorageCorruptError(message, dataFileName));

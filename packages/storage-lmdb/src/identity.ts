@@ -8,26 +8,31 @@ import { StorageOpenError } from './errors.ts';
 import { decodeValue, encodeOwnKey, encodeValue } from './record.ts';
 
 /**
- * Counts up with each change of the records (commands in the log among them) or files after which an older version would misread what a newer one wrote, or
- * the other way round. `test/integration/versions` keeps a folder of each format, and says what to do when it fails.
+ * The storage format. Increment it for every change to the files or records, including commands in the log, that would
+ * make an older version misread a newer version's data, or the reverse. `test/integration/versions` keeps a data
+ * directory of each format, and explains what to do when its tests fail.
  */
 export const formatVersion = 9;
 
-/** With a journal, and no record compressed. Such a folder needs no more than the new number. */
+/** The format with a journal but without compression. Upgrading such a directory only changes its format number. */
 const formatUncompressed = 8;
 
-/** `data.mdb` without a journal beside it. Such a folder is carried over when it is opened, and a new one begins as one. */
+/**
+ * The format of `data.mdb` without a journal. A new directory starts in this format, and opening a directory upgrades
+ * it.
+ */
 export const formatWithoutJournal = 7;
 
 export const identityFileName = 'SKERRY';
 
 /**
- * Who this folder is, drawn at random when it is made and kept in two places, in the environment and in a file beside
- * it. A folder of which one part was lost or replaced is refused: under its old name it would use sequence numbers again.
+ * The identity of a data directory, chosen at random when the directory is created. It is stored both in the LMDB
+ * environment and in a separate file. A directory in which either part was lost or replaced is rejected, because it
+ * would reuse sequence numbers under its old identity.
  */
 export interface StorageIdentity {
   readonly replica: ReplicaId;
-  /** Names this life of the folder in words for people and logs; as unique as the replica id. */
+  /** Identifies this incarnation of the directory in logs and messages. It is as unique as the replica ID. */
   readonly incarnation: string;
   /** Milliseconds since 1970. */
   readonly createdMs: number;
@@ -77,7 +82,7 @@ export function writeIdentityRecord(environment: Environment, identity: StorageI
   environment.transactionSync(() => environment.putSync(identityKey, encodeValue(identityKey, payload)));
 }
 
-/** Makes names in the folder (new and renamed files) survive a power cut. */
+/** Syncs the directory, so that new and renamed files in it survive a power failure. */
 export function syncFolder(folder: string): void {
   const descriptor = openSync(folder, 'r');
   try {

@@ -7,7 +7,7 @@ import { RecordedEvents, temporaryFolder } from './testing/folders.ts';
 
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 
-/** Opens a storage and closes it; returns the modes of the folder and of all in it while it was open, and the warnings. */
+/** Opens and closes a storage. Returns the warnings, and the modes of the directory and its files while it was open. */
 async function modesWhileOpen(folder: string): Promise<{ modes: Record<string, string>; warnings: string[] }> {
   const warnings: string[] = [];
   const storage = await openStorage({

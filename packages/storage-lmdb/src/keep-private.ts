@@ -9,9 +9,9 @@ const othersMask = 0o077;
 const ofSystem = 'lost+found';
 
 /**
- * Takes a folder and what is in it from everybody but the owner: among the values are passwords. A folder that holds more
- * than `isOwn` knows may be somebody's home, or `/tmp`: it stays open, and only what is Skerry's in it is closed. Returns what
- * others can still get at, as a sentence for the log; null: nothing.
+ * Restricts a directory and its contents to their owner, because stored values can include passwords. A directory with
+ * files that `isOwn` does not recognize may be a home directory or `/tmp`, so in that case only Skerry's files are
+ * restricted. Returns a log message about what other users can still access, or null if they can access nothing.
  */
 export function keepPrivate(folder: string, isOwn: (name: string) => boolean): string | null {
   const names = readdirSync(folder).filter((name) => name !== ofSystem);

@@ -6,7 +6,7 @@ import { openStorage, type OpenStorageOptions } from './open-storage.ts';
 import { RecordedEvents, temporaryFolder } from './testing/folders.ts';
 import { openTree } from './testing/trees.ts';
 
-/** Files so small that the journal goes on in the next one every few batches. */
+/** The implementations under test. The journal files are so small that a new one starts every few batches. */
 const ways = [
   { name: 'LmdbStorage', opener: openTree, inTree: 1 },
   {

@@ -43,7 +43,7 @@ export interface StorageStats {
   readonly batchesWaiting: number;
 }
 
-/** What a folder was opened as. */
+/** The storage in an open data directory. */
 export interface FolderStorage extends Storage {
   readonly identity: StorageIdentity;
   readonly folder: string;
@@ -51,8 +51,8 @@ export interface FolderStorage extends Storage {
   pendingForMs(): number;
   stats(): Promise<StorageStats>;
   /**
-   * Checks the next records for at most about `budgetMs`, going on where the last call stopped; called in the
-   * background over and over. A record that is damaged is reported to the events and thrown, as on any read.
+   * Verifies records for up to about `budgetMs`, resuming where the previous call stopped. It is called repeatedly in
+   * the background. As on any read, a corrupt record is reported to the storage events and throws an error.
    */
   scrub(options: { readonly budgetMs: number }): ScrubProgress;
 }
@@ -138,7 +138,7 @@ export class LmdbStorage implements FolderStorage {
     return { get: (key) => reader.get(key), scan: (range) => reader.scan(range), close };
   }
 
-  /** Compresses in a folder whose format says so: version 0.1 does not open that. */
+  /** Compresses values only if the directory's format allows it. Version 0.1 does not open that format. */
   submit(batch: readonly StorageWrite[]): Promise<void> {
     const encode = this.identity.formatVersion === formatVersion ? encodeCompressing : encodeBatch;
     return this.#commits.submit(encode(batch));
@@ -194,14 +194,15 @@ export class LmdbStorage implements FolderStorage {
   };
 
   /**
-   * LMDB reports a write that the disk took only in part as EIO, which is usual for the write that fills the disk; so
-   * EIO counts as a full disk when the disk is full. Even if it was the sync that failed: nothing of the transaction
-   * is referred to by then, and the retry writes all its pages anew.
+   * Whether a commit failed for lack of space and can be retried. LMDB reports a partial write as EIO, which is typical
+   * of the write that fills the disk, so EIO counts when the disk is full. This is safe even if the sync failed:
+   * nothing refers to the transaction's pages yet, and the retry rewrites all of them.
    */
   #isOutOfSpace(error: unknown, size: GroupSize): boolean {
     const number = errorNumberOf(error);
     if (number === errorNumber.mapFull) return true;
-    // Else this process must end before it does anything with its memory; one that is started anew looks for space first.
+    // If LMDB did not survive the error, this process must exit before it uses its possibly corrupted memory. After a
+    // restart, it checks for free space first.
     const isFull =
       number === errorNumber.enospc ||
       number === errorNumber.edquot ||
@@ -210,7 +211,7 @@ export class LmdbStorage implements FolderStorage {
   }
 
   #mayFit({ bytes, records }: GroupSize): boolean {
-    // Local file systems answer this from memory, also while the disk itself hangs.
+    // Local file systems serve this call from memory, even while the disk hangs.
     const free = freeBytes(this.folder);
     return free === null || free >= spacePerGroup + bytes * spacePerByte + records * spacePerRecord;
   }

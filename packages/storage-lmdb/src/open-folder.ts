@@ -30,20 +30,20 @@ export interface OpenFolderOptions {
   readonly create?: boolean;
   /** The storage counts as full when its pages come within the reserve of this. Default 64 GiB. */
   readonly mapBytesMax?: number;
-  /** The check before the folder is opened; what it leaves is for the scrubber. */
+  /** Options for the check before the directory is opened. The scrubber later checks the remaining records. */
   readonly verify?: VerifyOptions;
-  /** Told, in a sentence for the log, if other users of the machine can get at the folder and that could not be mended. */
+  /** Called with a log message if other users of the machine can access the directory and that could not be fixed. */
   readonly onOpenToOthers?: (warning: string) => void;
 }
 
-/** A folder of either format that is locked and checked. */
+/** A data directory of any supported format that has been locked and checked. */
 export interface OpenFolder {
   readonly folder: string;
   readonly environment: Environment;
   /** As the identity file has it, which says the format. */
   readonly identity: StorageIdentity;
   readonly mapBytesMax: number;
-  /** Where the check at opening stopped; the scrubber goes on from there. */
+  /** The key at which the initial check stopped. The scrubber continues from there. */
   readonly scrubFrom: string;
   readonly unlock: () => void;
 }
@@ -53,7 +53,7 @@ const defaultMapBytesMax = 64 * gibibyte;
 /** LMDB maps more by itself when the data outgrows this. */
 const firstMapBytesMax = 16 * gibibyte;
 
-/** Opens a folder, or makes one, for `take`, whose it is from then on. If either fails, nothing stays open. */
+/** Opens or creates a data directory and passes its ownership to `take`. If either step fails, nothing stays open. */
 export async function openFolder<T>(options: OpenFolderOptions, take: (folder: OpenFolder) => Promise<T>): Promise<T> {
   const folder = resolve(options.folder);
   const create = options.create ?? true;
@@ -89,13 +89,15 @@ function isOwnFile(name: string): boolean {
   );
 }
 
-/** Makes the folder and those above it, so that a power cut does not take them back. */
+/** Creates the directory and its missing parents durably, so that they survive a power failure. */
 function makeFolder(folder: string): void {
   makeLevels(folder);
   chmodSync(folder, 0o700);
 }
 
-/** Not by Node's `recursive`: that never ends where the system makes nothing below a folder that is there, as in /proc. */
+/**
+ * Avoids Node's `recursive` option, which loops forever if an existing directory allows no new entries, as in /proc.
+ */
 function makeLevels(folder: string): void {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true) return;
   if (dirname(folder) !== folder) makeLevels(dirname(folder));
@@ -117,7 +119,9 @@ function requireParts(
   if (!hasData && !create) throw new StorageOpenError('FOLDER_MISSING', `${folder} contains no Skerry data`);
 }
 
-/** Makes the identity of a new folder; otherwise both copies must be there and equal. */
+/**
+ * Creates the identity of a new directory. In an existing directory, both copies of the identity must exist and match.
+ */
 function agreeOnIdentity(folder: string, environment: Environment, inFile: StorageIdentity | null): StorageIdentity {
   const inRecord = readIdentityRecord(environment);
   if (inFile !== null && inRecord !== null) {
@@ -129,7 +133,7 @@ function agreeOnIdentity(folder: string, environment: Environment, inFile: Stora
   }
   if (inFile !== null)
     throw new StorageOpenError('IDENTITY_MISMATCH', `${folder}: the database has no identity record`);
-  // No file. A crash while the folder was made leaves the data without it, but then no record was ever written.
+  // The identity file is missing. A crash during creation can cause that, but then no data was ever written.
   const { recordCount } = environmentStats(environment);
   if (recordCount > (inRecord === null ? 0 : 1)) {
     throw new StorageOpenError('IDENTITY_MISMATCH', `${folder} contains data but no identity file`);

@@ -11,7 +11,10 @@ import { openFolder, type OpenFolder, type OpenFolderOptions } from './open-fold
 
 export interface OpenStorageOptions extends OpenFolderOptions {
   readonly events: StorageEvents;
-  /** With less than this left, `onFull(true)` is told while writes still go on. Default 16 MiB, or two files of the journal; 0: only when a write fails. */
+  /**
+   * With less free space than this, the storage calls `onFull(true)` but still accepts writes. The default is 16 MiB or
+   * two journal files, whichever is larger. With 0, it reports a full disk only when a write fails.
+   */
   readonly reserveBytes?: number;
   /** How often the free space is looked at. Default 1 s. */
   readonly spacePollMs?: number;
@@ -26,9 +29,11 @@ const defaultSpacePollMs = 1_000;
 const defaultJournalFileBytes = 8 * mebibyte;
 
 /**
- * Opens the storage in a folder, or makes one; a folder without a journal gets one. Throws `StorageOpenError` with a code,
- * `StorageFailedError` when the disk has no room for that, or `StorageCorruptError` when the folder is damaged: the node must then
- * be rebuilt from its peers (`retireFolder`, and open again).
+ * Opens or creates the storage in a data directory, and adds a journal if there is none. Throws:
+ * - `StorageOpenError`, with a code.
+ * - `StorageFailedError` if the disk has no space for the journal.
+ * - `StorageCorruptError` if the directory is corrupt. The node must then be rebuilt from its peers: call
+ *   `retireFolder`, and open the directory again.
  */
 export function openStorage(options: OpenStorageOptions): Promise<FolderStorage> {
   return openFolder(options, async (opened) => {
@@ -49,7 +54,7 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
   });
 }
 
-/** The tree of a folder by itself. */
+/** Returns the directory's LMDB storage, without the journal. */
 export function treeOf(opened: OpenFolder, options: OpenStorageOptions): LmdbStorage {
   return new LmdbStorage({
     ...opened,

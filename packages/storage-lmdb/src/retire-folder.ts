@@ -4,13 +4,15 @@ import { StorageOpenError } from './errors.ts';
 import { lockFileName, lockFolder } from './folder-lock.ts';
 import { syncFolder } from './identity.ts';
 
-/** What is set aside begins with this; beside the folder, behind its name and a dot. */
+/** The name prefix of retired data. Outside the data directory, it follows that directory's name and a dot. */
 export const retiredPrefix = 'corrupt-';
 
 /**
- * Moves what a folder holds aside, to `<folder>.corrupt-<time>`, and leaves the folder empty: opened again it gets a
- * new identity, and the node is filled by its peers. Nothing is deleted. Throws `StorageOpenError`: FOLDER_IN_USE,
- * FOLDER_MISSING. Returns where the content is now; inside of the folder if that is a mount point, which cannot move.
+ * Moves the contents of a data directory to `<directory>.corrupt-<time>` and leaves it empty. Nothing is deleted. When
+ * the directory is opened again, it gets a new identity, and the node recovers its data from its peers.
+ *
+ * Returns the new location, which is inside the directory if that is a mount point and cannot be moved. Throws
+ * `StorageOpenError` with `FOLDER_IN_USE` or `FOLDER_MISSING`.
  */
 export function retireFolder(path: string, nowMs: number = Date.now()): string {
   const folder = resolve(path);

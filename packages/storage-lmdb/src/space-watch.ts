@@ -37,7 +37,7 @@ export class SpaceWatch {
   }
 
   async #look(): Promise<void> {
-    if (this.#looking) return; // A hung disk may not answer; one question is enough.
+    if (this.#looking) return; // A hung disk may never respond, so allow only one query at a time.
     this.#looking = true;
     // Where the file system does not tell, the commit that meets a full disk notices it.
     const space = await statfs(this.#options.folder).catch(() => null);

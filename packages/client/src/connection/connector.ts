@@ -5,7 +5,7 @@ import { endpointUrls } from './directory.ts';
 import type { Host } from '../host.ts';
 import { Link, type LinkEnd, type LinkOptions } from './link.ts';
 
-/** Where to dial, asked anew each time. */
+/** Supplies the addresses to dial. The connector calls these functions each time, because their results can change. */
 export interface Addresses {
   /** The region to connect to; null: that of the first welcome. */
   readonly region: () => RegionId | null;
@@ -196,7 +196,10 @@ export class Connector {
     return [...this.#dials.keys(), ...this.#slow];
   }
 
-  /** A node that is starting, stopping or paused may take the connection and not answer: it holds up no other one for long. */
+  /**
+   * Stops waiting for slow dials, so that they do not delay the dials of other nodes. A node that is starting, stopping
+   * or paused may accept a connection and never respond. Returns when to call this method again.
+   */
   #passOver(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [link, untilMs] of this.#dials) {
@@ -212,7 +215,10 @@ export class Connector {
     return nextMs;
   }
 
-  /** It may be paused or cut off: whoever else answers first is taken. Returns when to call it again. */
+  /**
+   * Dials other nodes while the current node is suspected of being paused or unreachable. The first node to respond
+   * replaces it. Returns when to call this method again.
+   */
   #leaveSuspect(nowMs: number): number {
     if (this.#current?.isSuspect(nowMs) !== true) {
       if (this.#suspectSpoke) this.#stopDialling('the current node is responding again');
@@ -305,14 +311,17 @@ export class Connector {
   }
 
   #hastyOpenMs(): number {
-    // A dial may take longer, and others go on beside it.
+    // A dial may take longer than this, but other dials then proceed in parallel.
     const mostMs = Math.min(this.#openTimeoutMs, 2 * this.#options.openTimeoutMs);
     if (this.#addresses.urls().length < 2) return mostMs;
     const hastyMs = Math.max(hastyOpenMs, openRoundTrips * this.#roundTripMs);
     return Math.min(mostMs, hastyMs * 2 ** Math.min(this.#roundsFailed, 10));
   }
 
-  /** It was silent for too long, or is while another one answers. */
+  /**
+   * Called when a connection is dropped because it was silent for too long, or was silent while another node responded.
+   * Lengthens the timeouts of later connections if the socket cannot observe partial messages.
+   */
   #leftSilent(link: Link): void {
     if (!link.isShortSighted) return;
     this.#patienceMs = Math.min(Math.max(2 * this.#patienceMs, patienceMsMin), patienceMsMax);

@@ -3,7 +3,7 @@ import type { Socket } from '../host.ts';
 export interface KeepaliveOptions {
   /** From dialling to the welcome, and from each sign of life on that way to the next. */
   readonly openTimeoutMs: number;
-  /** Silence after which a ping goes out while answers are awaited. */
+  /** How long the node may be silent before the client sends a ping, while responses are outstanding. */
   readonly quietMs: number;
   /** The same while nothing is awaited; a watch lives on it. */
   readonly idleMs: number;
@@ -32,8 +32,9 @@ export type Beat =
   | { readonly kind: 'dead'; readonly detail: string };
 
 /**
- * Whether the node at the other end of one connection is alive. Silence is measured in bytes: a value of 500 KB takes most
- * of a second at 5 Mbit/s, and whoever waited for the whole message would hang up in the middle of it, each time.
+ * Detects whether the node at the other end of a connection is alive. Any received byte counts as a sign of life. A 500
+ * KB value takes almost a second at 5 Mbit/s, so a client that counted only complete messages would disconnect in the
+ * middle of that value on every attempt.
  */
 export class Keepalive {
   readonly #socket: Socket;
@@ -53,12 +54,12 @@ export class Keepalive {
   #transferMs: number = Number.NEGATIVE_INFINITY;
   /** The least of those that were measured; what else a line carries makes them longer. */
   #roundTripMs: number | null = null;
-  /** Of the ping that is unanswered, and no byte came since. */
+  /** When the outstanding ping was sent. It is null if there is none, or if any byte has arrived since. */
   #pingSentMs: number | null = null;
   #greeted = false;
   #backlogMs: number = Number.NEGATIVE_INFINITY;
   #checkDueMs = 0;
-  /** Answers are awaited, so silence is suspicious early. */
+  /** True while responses are outstanding, which makes the client ping a silent node sooner. */
   awaiting = false;
 
   constructor(socket: Socket, options: KeepaliveOptions, nowMs: number) {
@@ -79,7 +80,10 @@ export class Keepalive {
     return this.#heardMs;
   }
 
-  /** A ping is unanswered for long, and nothing else came. The node may only be slow; what it says later still counts. */
+  /**
+   * Whether a ping is overdue and nothing else has arrived. The node may only be slow, so its later messages still
+   * count.
+   */
   isSuspect(nowMs: number): boolean {
     this.#look(nowMs);
     return this.#pingSentMs !== null && nowMs >= this.#pingSentMs + this.#options.suspectMs + this.#allowanceMs;

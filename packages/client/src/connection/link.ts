@@ -53,8 +53,8 @@ export interface LinkEnd {
 /** A frame is cut when it has grown to about this, so that one turn's requests do not exceed the server's limit. */
 const frameTargetBytes = 512 * 1_024;
 /**
- * A frame of nothing but reads of local views goes when it has so many: the node answers them while this side makes the
- * next ones. Whatever costs a round between the nodes is better sent together.
+ * A frame that contains only local reads is sent once it has this many, so that the node serves them while the client
+ * prepares the next ones. Requests that need a round trip between nodes are more efficient in one frame.
  */
 const localReadsPerFrame = 64;
 
@@ -137,7 +137,7 @@ export class Link {
     return Math.floor((this.#welcome?.nowMs ?? 0) + nowMs - this.#welcomedMs);
   }
 
-  /** Answers are awaited, so silence is suspicious early. */
+  /** True while responses are outstanding, which makes the client ping a silent node sooner. */
   get awaiting(): boolean {
     return this.#keepalive.awaiting;
   }
@@ -161,12 +161,15 @@ export class Link {
     return this.#keepalive.heardMs(this.#host.nowMs());
   }
 
-  /** A ping is unanswered for long. The node may only be slow; what it says later still counts. */
+  /** Whether a ping is overdue. The node may only be slow, so its later messages still count. */
   isSuspect(nowMs: number): boolean {
     return !this.#down && this.#keepalive.isSuspect(nowMs);
   }
 
-  /** Something large is under way, either way: that an answer is late says nothing of the node. */
+  /**
+   * Whether a large message is in transit in either direction, in which case a late response does not indicate a
+   * failure.
+   */
   isTransferring(nowMs: number): boolean {
     return !this.#down && this.#keepalive.isTransferring(nowMs);
   }

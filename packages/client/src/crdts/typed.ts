@@ -36,7 +36,9 @@ interface RawChange {
 
 export type ViewOf<T extends ValueType> = Extract<ValueView, { readonly type: T }>;
 
-/** The view of an answer; null: no such key. A node that answers with another type breaks the protocol. */
+/**
+ * Returns the view in a response, or null if the key does not exist. A view of another type is a protocol violation.
+ */
 export function viewOf<T extends ValueType>({ view }: KeyResult, type: T): ViewOf<T> | null {
   if (view === undefined) return null;
   if (view.type !== type)

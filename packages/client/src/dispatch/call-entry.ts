@@ -35,7 +35,7 @@ export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>
   readonly ticket: string | null;
   /** The region that responded, if any did. */
   readonly region: RegionId | null;
-  /** The answer may be older than what the session has seen elsewhere. */
+  /** True if the response may be older than what the session has seen elsewhere. */
   readonly behind: boolean;
   /** When the call was first sent, if it was. */
   readonly sentMs: number | null;
@@ -45,7 +45,7 @@ export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>
 export interface Stream {
   /** As it is to be asked of a node of `region`. */
   readonly operation: (region: RegionId) => ControlOperation;
-  /** The partition that the answers show; null: all. */
+  /** The partition whose data the responses contain, or null for all partitions. */
   readonly partition: number | null;
   /** True if the stream never fails over. */
   readonly staysHome: boolean;
@@ -108,7 +108,7 @@ export class CallEntry implements Linked<CallEntry> {
     };
   }
 
-  /** An attempt, as it goes on the wire. */
+  /** Builds the request message for one attempt. */
   message(requestId: number, { timeoutMs, retry, after }: Attempt): RequestMessage {
     const { operation, partition } = this.request;
     if (this.id !== null) {

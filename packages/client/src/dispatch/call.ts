@@ -27,7 +27,7 @@ export class Call {
     this.#deadlineMs = options.timeoutMs === null ? Number.POSITIVE_INFINITY : nowMs + options.timeoutMs;
   }
 
-  /** An attempt of a write is on the wire, or was and its answer is missing. */
+  /** True if an attempt of this write is in flight, or was sent and its response is missing. */
   get mayBeApplied(): boolean {
     return this.#options.write && (this.#mayBeApplied || this.#phase === 'inFlight');
   }
@@ -154,11 +154,13 @@ export class Call {
 export interface CallOptions {
   /** It carries a write id, and its outcome matters. */
   readonly write: boolean;
-  /** May be sent again when its answer is missing. */
+  /** True if the call may be sent again when its response is missing. */
   readonly repeatable: boolean;
   /** null: blocking. */
   readonly timeoutMs: number | null;
-  /** How long after the deadline an answer that is under way is waited for: a fence takes a round of the log. */
+  /**
+   * How long to wait for an outstanding response after the deadline, because a fence takes one Raft round to commit.
+   */
   readonly graceMs: number;
   readonly random: Random;
   /** Absent for calls whose retries are not limited. */
@@ -179,7 +181,7 @@ export type Settlement =
   | { readonly kind: 'expired'; readonly outcome: 'notApplied' | 'undecided' | null }
   | { readonly kind: 'failed'; readonly code: ErrorCode; readonly detail: string; readonly definite: boolean };
 
-/** A node has answered; otherwise the client itself says what became of it. */
+/** Whether a node's response settled the call. Otherwise, the client determined the result itself. */
 export function isOfNode(settlement: Settlement): boolean {
   return settlement.kind === 'answer' || (settlement.kind === 'failed' && !ofClient.has(settlement.code));
 }

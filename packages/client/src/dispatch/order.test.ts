@@ -128,7 +128,7 @@ describe('at a node of 0.2, a quorum-less write after a response from a leader',
     await region.host.settle();
     const questions = region.requests.slice(before);
     expect(questions.map(({ request }) => request.operation.kind)).toEqual(['get']);
-    // Others go on meanwhile.
+    // Other writes continue in the meantime.
     tell(region, 'b', 11);
     region.onRequest = (arrived) => (arrived.request.operation.kind === 'list' ? undefined : answer(arrived));
     void db.set(key, 'w');

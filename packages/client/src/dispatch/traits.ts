@@ -10,7 +10,7 @@ import { entryBytes, otherPartitions, txnBytes, txnPartition } from './txn-trait
 
 /** What the dispatcher needs to know of an operation. */
 export interface Traits {
-  /** The partition whose state the answer shows; null: of all of them, or of none. */
+  /** The partition whose state the response reflects, or null if it reflects all partitions or none. */
   readonly partition: number | null;
   /** Further partitions that a transaction may show; null: none. */
   readonly others: readonly number[] | null;
@@ -20,7 +20,7 @@ export interface Traits {
   readonly repeatable: boolean;
   /** May rightly take for ever: says nothing about the node's health. */
   readonly patient: boolean;
-  /** The answer shows values: it must not be older than what the session has seen (I13). */
+  /** True if the response contains values, so it must not be older than what the session has seen (I13). */
   readonly shows: boolean;
   /** The leader of its partition carries it out, whichever node is asked. */
   readonly byLeader: boolean;

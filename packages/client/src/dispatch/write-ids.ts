@@ -51,8 +51,8 @@ export class WriteIds {
       session.finish(partition, sequence, settlement.kind === 'answer' && isLargeResult(settlement.answer));
       return null;
     }
-    // Later writes use a new session. The region would store all their results until this write is acknowledged, and
-    // whoever is given the ticket could derive their IDs.
+    // Later writes use a new session. Otherwise the region would store all their results until this write is
+    // acknowledged, and anyone who has the ticket could derive their IDs.
     if (session === this.#session) this.#session = null;
     if (!request.resolvable) return null;
     return ticketText({ region: session.region, partition, client: session.client, sequence });

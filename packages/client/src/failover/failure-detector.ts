@@ -1,8 +1,8 @@
 import type { LinkEnd } from '../connection/link.ts';
 
 /**
- * Between two looks at a region that does not answer. A look that comes later than that says that this process did not run,
- * so no more than this counts of the time between two of them.
+ * The interval between checks of an unresponsive region. A late check means that this process was not running, so at
+ * most this much of the time between two checks counts against the region.
  */
 export const lookEveryMs = 50;
 /** A region that only says nothing is given this many times as long as one that refuses every connection: it may be paused. */
@@ -23,9 +23,9 @@ export interface Evidence {
 }
 
 /**
- * Judges whether a region that does not answer is gone. It counts the time for which none of its nodes gave a sign of life,
- * while this process ran and heard somebody else: a laptop that wakes up, a busy event loop or a network of its own that is
- * down see every region silent, and none of them is gone.
+ * Decides whether an unresponsive region is down. It measures how long all of the region's nodes have been silent, but
+ * counts only the time in which this process was running and receiving data from another region. Otherwise a laptop
+ * that wakes from sleep, a busy event loop or a local network outage would make healthy regions appear to be down.
  */
 export class Absence {
   #lookedMs: number;

@@ -7,7 +7,10 @@ import { isNearer } from './ranking.ts';
 
 /** To each region: enough to tell a far one from a busy moment. */
 export const pingCount = 5;
-/** Connecting, the greeting and the pings, in round trips. Whoever is nearer has done it in as many of the region that is connected. */
+/**
+ * The number of round trips allowed for connecting, the handshake and the pings. A nearer region finishes within this
+ * many round trips of the connected region.
+ */
 const roundTripsMax = 10;
 /** That long a busy process may hold all of it up. */
 const busyMs = 50;
@@ -29,10 +32,14 @@ export interface Candidates {
 }
 
 /**
- * The nearest of the regions that the endpoints name; of those that are about as far, the one that was named first. It gives way
- * only to one whose slowest ping is faster than its own fastest: on a busy machine all pings are slow now and then, and two
- * programs with the same endpoints should have the same home. One that was named before the region that is connected has
- * `openTimeoutMs` to answer; the others no longer than somebody who is nearer could need.
+ * Selects the nearest of the regions in the endpoint list. Among regions at a similar distance, the first in the list
+ * wins.
+ *
+ * A later region wins only if its slowest ping is faster than the earlier region's fastest ping. Pings are occasionally
+ * slow on a busy machine, and two applications with the same endpoints should choose the same home region.
+ *
+ * A region that is listed before the connected region has `openTimeoutMs` to respond. The other regions have only as
+ * long as a nearer region could need.
  */
 export function nearestOf(
   { host, options }: { readonly host: Host; readonly options: LinkOptions },

@@ -1,9 +1,10 @@
 import type { ControlOperation, Operation } from '@skerry/protocol';
 
 /**
- * Whether only the home region may carry it out. Leases, members and revisions are of one region, and so is what hangs on them; of all
- * else `failover` decides, where the answer speaks for a region. A local read, a quorum-less write and a question about a
- * node or about all regions are as good elsewhere.
+ * Whether only the home region may execute the operation.
+ * - Leases, members and revisions belong to one region, so operations that depend on them never fail over.
+ * - `failover` decides for the other operations whose result depends on the region.
+ * - Any region can serve a local read, a quorum-less write, or a query about a node or about all regions.
  */
 export function isOfHome(operation: Operation | ControlOperation, failover: boolean): boolean {
   switch (operation.kind) {

@@ -122,7 +122,7 @@ export class RegionProber {
     this.#known.clear();
   }
 
-  /** Asks the endpoints in turn until one answers; `left` may still be tried. */
+  /** Probes the region's endpoints in order until one responds. `left` is the number of attempts that remain. */
   #probe(region: RegionId, known: Known, left: number): void {
     const urls = this.#listener.urlsOf(region);
     const url = urls[known.next++ % urls.length];

@@ -24,7 +24,7 @@ export interface Surroundings {
   readonly laneOf: (region: RegionId) => Dispatcher;
   /** `current` is another one now. `lost`: `from` is given up. */
   readonly onMove: (from: Dispatcher, lost: boolean) => void;
-  /** Finishes calls for this client and does not answer any more. */
+  /** Called when a region that the client has left goes down while it is still finishing calls for this client. */
   readonly onGone: (lane: Dispatcher) => void;
 }
 
@@ -34,9 +34,11 @@ const goneRoundTrips = 4;
 const leaderlessTimes = 4;
 
 /**
- * Where a client lives: in its home region. It goes elsewhere only when that is gone, and comes back when that is well. How
- * far regions are decides only where it goes meanwhile. A region that answers and has no quorum is not gone: local reads and
- * quorum-less writes go on there, and what blocks may rightly block.
+ * Selects the region that serves the client's calls. The client fails over only when its home region is down, and
+ * returns when that region is healthy again. Latency only determines which region it uses in the meantime.
+ *
+ * A region that responds but has no quorum does not count as down. Local reads and quorum-less writes still work there,
+ * and blocking calls are expected to wait.
  */
 export class RegionSelector {
   readonly #host: Host;
@@ -47,7 +49,7 @@ export class RegionSelector {
   #home: RegionId | null = null;
   /** The home region, when it is well again and is being connected to; and since when. */
   #target: { readonly lane: Dispatcher; readonly sinceMs: number } | null = null;
-  /** Regions in use that do not answer, since when, and how that is judged. */
+  /** The regions in use that are unresponsive, each with the time when that began and its failure detector. */
   readonly #troubles = new Map<Dispatcher, { readonly sinceMs: number; readonly absence: Absence }>();
   /** When the other regions were last asked for a sign of life. */
   #askedMs: number = Number.NEGATIVE_INFINITY;
@@ -175,7 +177,10 @@ export class RegionSelector {
     return nextMs;
   }
 
-  /** The current region does not answer. Returns when to look again. */
+  /**
+   * Handles an unresponsive current region: connects to standby regions, and fails over once the current region counts
+   * as down. Returns when to check again.
+   */
   #escape(sinceMs: number, nowMs: number): number {
     this.#target = null;
     const others = this.ranked().filter((region) => region !== this.#current.region);
@@ -195,7 +200,10 @@ export class RegionSelector {
     return nowMs + lookEveryMs;
   }
 
-  /** The current region answers: is the home well again? Returns when to look again. */
+  /**
+   * Handles a responsive current region: after a failover, checks whether the home region has recovered. Returns when
+   * to check again.
+   */
   #stay(nowMs: number): number {
     const region = this.#current.region as RegionId;
     const home = this.#home as RegionId;

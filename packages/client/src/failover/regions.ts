@@ -39,11 +39,12 @@ const callsLeft = 24;
 const rejectAfterMs = 1;
 
 /**
- * The regions of a cluster, as a client uses them: calls go to one of them, by a {@link Dispatcher} for each. Which one, its
- * {@link RegionSelector} decides.
+ * Routes a client's calls to the regions of a cluster. Each region has a {@link Dispatcher}, and the {@link
+ * RegionSelector} decides which region is in use.
  *
- * The duty that everything here serves: a write that was sent to a region is repeated in that region only. When the region
- * is given up the write is undecided, with a ticket; everything else goes on in another region, but what is of one region.
+ * The central invariant is that a write is retried only in the region to which it was first sent. If the client gives
+ * up on that region, the write is undecided and gets a ticket. All other calls continue in another region, unless they
+ * are tied to one region.
  */
 export class Regions {
   /** Pinned siblings share it. */

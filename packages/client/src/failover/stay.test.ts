@@ -17,7 +17,7 @@ function delay(cluster: FakeCluster, region: string, ms: number): void {
   for (const node of cluster.nodesOf(region)) cluster.delaysMs.set(node, ms);
 }
 
-/** Every region in which calls were answered while `during` ran; one call each 20 ms. */
+/** Makes one call every 20 ms while `during` runs, and returns the regions that responded. */
 async function askedDuring(
   cluster: FakeCluster,
   db: Client,

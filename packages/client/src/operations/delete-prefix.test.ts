@@ -5,7 +5,7 @@ import { FakeCluster, track } from '../testing/fake-cluster.ts';
 
 const version = '000000000001000200000000000f';
 
-/** Answers listings and deletes of `keys`, two keys a page. */
+/** Returns a request handler that lists and deletes `keys`, with two keys per page. */
 function keeper(keys: Set<string>): (arrived: Arrived) => Answer {
   return ({ request: { operation } }) => {
     if (operation.kind === 'list') {

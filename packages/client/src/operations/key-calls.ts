@@ -92,7 +92,7 @@ export class KeyCalls {
       { ...operation, consistent: true },
       {
         blocking: false,
-        // There is an answer already: what is asked here is not worth a wait without an end.
+        // The local result is available as a fallback, so this read must not wait indefinitely.
         timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : timeoutMsDefault,
         // Nor one for a home region that is gone: the caller asked for no quorum.
         failover: true,
@@ -174,7 +174,7 @@ export class KeyCalls {
     return { valid: !timeout, timeout, replicatedTo };
   }
 
-  /** A consistent answer that did not come as that of a call on one key. */
+  /** Records a version from a consistent response other than that of a single-key call, such as a transaction's. */
   saw(key: string, version: string | null): void {
     this.#seen.note(key, version, true);
   }

@@ -15,7 +15,9 @@ export interface LeaseOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Calls that a lease makes; `false` as keep-alive's answer: not known, try again. */
+/**
+ * The calls that a lease makes. `keepAlive` returns false if the outcome is unknown and the renewal should be retried.
+ */
 export interface LeaseCalls {
   readonly keepAlive: (signal: AbortSignal) => Promise<boolean>;
   /** Not waited for when `signal` is aborted. */

@@ -7,7 +7,7 @@ import { untilChanged } from './member-change.ts';
 const spec = { node: nodeId('d'), peerUrl: '', clientUrl: '', adminUrl: '', learner: false, replica: null };
 const change = { add: [spec], remove: [nodeId('a')] };
 
-/** What is asked for while the region answers so, one after the other. */
+/** Fails successive attempts with `codes`, and returns how many members each attempt tried to add and remove. */
 async function asked(codes: ErrorCode[]) {
   const changes: number[][] = [];
   await untilChanged(change, (left) => {

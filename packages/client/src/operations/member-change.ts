@@ -8,8 +8,9 @@ export interface MemberChange {
 }
 
 /**
- * Asks for a change of members, and again while answers are lost with their connection: a node that hands over what it holds takes long to go. What
- * was done by then, the region refuses to do once more.
+ * Requests a membership change, and retries whenever the connection is lost before the response. Removing a node can
+ * take a long time, because it first transfers its replicas. The region rejects the parts that an earlier attempt has
+ * completed, so later attempts omit them.
  */
 export async function untilChanged(change: MemberChange, ask: (change: MemberChange) => Promise<void>): Promise<void> {
   let isRepeated = false;

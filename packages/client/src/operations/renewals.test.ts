@@ -6,7 +6,9 @@ import { errorAnswer, FakeCluster, track, type Arrived } from '../testing/fake-c
 const ttlMs = 3_000;
 const granted: Answer = { kind: 'lease', timeout: false, outcome: 'applied', ttlMs };
 
-/** A client with many leases, all of one partition, whose renewals are answered by `onRenewals` a little later. */
+/**
+ * Creates a client with `count` leases in one partition. `onRenewals` responds to their renewals after a short delay.
+ */
 async function withLeases(
   count: number,
   onRenewals: (arrived: Arrived) => Answer,
@@ -67,7 +69,7 @@ describe('many leases', () => {
     const db = await cluster.connect();
     cluster.onRequest = ({ request }) => (request.operation.kind === 'leaseGrant' ? granted : undefined);
     const long = ['a', 'b'].map((id) => track(db.lease(60_000, { key: 'k', id })));
-    // Both are to be renewed by now, and nobody answers.
+    // Both leases are now due for renewal, and no node responds.
     await cluster.host.advance(21_000);
     const short = track(db.lease(2_000, { key: 'k' }));
     await cluster.host.advance(2_100);

@@ -59,7 +59,7 @@ export class Renewals {
     const { due } = group;
     const renewed = new Promise<boolean>((resolve, reject) => {
       due.push({ lease, key, signal, resolve, reject });
-      // Whoever it goes with may have longer to live.
+      // Resolve on abort without waiting for the batch, because its other leases may have more time left.
       signal.addEventListener('abort', () => resolve(false), { once: true });
     });
     if (group.asking < askingMax) void this.#askInTurn(group);

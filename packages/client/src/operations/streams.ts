@@ -16,7 +16,7 @@ interface StreamsParts {
 /** Asked for at once; the next ones once the node has taken these in. */
 const begunAtOnce = 128;
 
-/** Watches of one region: each is asked for anew on every connection. */
+/** The watches of one region. Each watch is requested again on every new connection. */
 export class Streams {
   readonly #host: Host;
   readonly #parts: StreamsParts;
@@ -40,7 +40,7 @@ export class Streams {
     return false;
   }
 
-  /** Those that may go on in another region. */
+  /** Returns the watches that may continue in another region. */
   movable(isHomeReplaced: boolean): StreamEntry[] {
     return [...this.#all].filter(({ stream }) => isHomeReplaced || !stream.staysHome);
   }

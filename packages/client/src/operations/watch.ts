@@ -16,7 +16,7 @@ import type { Stream } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
 import type { WatchBatch, WatchOptions } from '../types.ts';
 
-/** Batches that wait for the reader; at this many the watch pauses by closing its stream, to go on from its cursor. */
+/** The limit on unread batches. At the limit, the watch closes its stream, and later resumes from its cursor. */
 const batchesWaitingMax = 256;
 /** Bytes of them unless said otherwise; about, and with the same effect, but see {@link WatchOptions.bufferBytesMax}. */
 const bufferBytesMaxDefault = 64 * 1_024 * 1_024;
@@ -26,9 +26,12 @@ const overloadedMsMax = 5_000;
 const eventOverheadBytes = 64;
 
 /**
- * Changes of a key or a prefix. It goes on by itself on another node after the last cursor, so no event is lost or
- * repeated; where the node has to start over, as in another region, it says so with `reset`. The iteration rejects only for what does not pass,
- * and with SLOW_CONSUMER when more of the current state waits for its reader than `bufferBytesMax`.
+ * Yields batches of changes to a key or prefix. The watch resumes automatically on another node from its last cursor,
+ * so no event is lost or repeated. If the node has to start over, for example in another region, the batch has `reset`
+ * set.
+ *
+ * The iteration rejects only on a permanent error, or with `SLOW_CONSUMER` when more than `bufferBytesMax` of the
+ * current state is unread.
  */
 export async function* watchBatches<E>(
   { regions, host }: { regions: Regions; host: Host },
@@ -74,7 +77,7 @@ class WatchSource {
   #failures = 0;
   /** Since when a node has no room for this; null: it was not refused. */
   #overloadedSinceMs: number | null = null;
-  /** The current state is being sent, in answer to the request that is open now. */
+  /** True while the node is sending the current state in response to the open request. */
   #resetting = false;
   /** Where the request that is open now was sent. */
   #region = '' as RegionId;
@@ -168,7 +171,7 @@ class WatchSource {
   #limit(): void {
     const isFull = this.#waitingBytes > this.#bufferBytesMax;
     if (this.#resetting) {
-      // A state has no cursor within it: pausing here would begin it anew each time, and never come to its end.
+      // The state has no intermediate cursors. A pause would restart it from the beginning, so it would never complete.
       if (isFull)
         this.fail(
           new SkerryError({

@@ -148,7 +148,7 @@ describe('a read at a node that does not', () => {
   it('waits as long as the call says, each time, or not at all', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => ({ ...got, behind: true });
-    // What is left of somebody's time by `performance.now()` is no whole number.
+    // A remaining time that a caller computes from `performance.now()` is not an integer.
     for (const [catchUpMs, timeoutMs] of [
       [5_000, 5_000],
       [3_999.5, 4_000],

@@ -2,7 +2,7 @@ import { compareText } from '@skerry/base';
 
 interface Seen {
   version: string;
-  /** A quorum had it. Otherwise a node that answers "no such key" may only not know of it yet. */
+  /** True if a quorum had this version. Otherwise, a node that reports "no such key" may not have received it yet. */
   committed: boolean;
 }
 
@@ -20,7 +20,10 @@ export class SeenVersions {
     this.#countMax = countMax;
   }
 
-  /** An answer about `key`; `committed`: from the region's quorum, so it replaces older knowledge, deletions included. */
+  /**
+   * Records the version of `key` in a response. A `committed` response comes from the region's quorum, so it replaces
+   * older information, even if it reports a deletion.
+   */
   note(key: string, version: string | null, committed: boolean): void {
     const young = this.#younger.get(key);
     const known = young ?? this.#older.get(key);

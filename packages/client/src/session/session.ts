@@ -6,7 +6,9 @@ export function newClientId(serverNowMs: number, random: Random): ClientId {
   return (serverNowMs.toString(16).padStart(12, '0').slice(-12) + randomHex(random, 10)) as ClientId;
 }
 
-/** One client id in one region: counts the sequences of each partition, and which of them have been answered. */
+/**
+ * One client ID in one region. It allocates sequence numbers per partition, and tracks which of them have a response.
+ */
 export class Session {
   readonly client: ClientId;
   readonly region: RegionId;

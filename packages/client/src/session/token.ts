@@ -8,7 +8,10 @@ import { SkerryError } from '../errors.ts';
  * region (I13): by partition, up to which entry of each region's log, and which quorum-less writes of its own.
  */
 
-/** Origins remembered per partition; beyond it the one that was raised longest ago goes. A region has one until it is founded anew. */
+/**
+ * The limit on origins per partition. Beyond it, the origin whose position advanced least recently is dropped. A region
+ * keeps one origin until it is recreated.
+ */
 const originsMax = 64;
 /** Own quorum-less writes remembered per partition until they are settled; beyond it the oldest goes. */
 const dotsMax = 256;
@@ -22,7 +25,9 @@ interface NodePartition {
   readonly confirmed: Set<string>;
   /** Positions that it has shown to have without reporting them: the marks of a state that was ahead of its logs. */
   readonly confirmedPositions: Map<ReplicaId, number>;
-  /** Answers that rest on this have been handed out. */
+  /**
+   * True once these positions were merged into the session token, because a response that reflects them was delivered.
+   */
   folded: boolean;
   /** The version of the session's part that was found to be covered. */
   coveredVersion: number;
@@ -73,7 +78,10 @@ export class NodeSeen {
   }
 }
 
-/** What all nodes of a region together have told to have applied: whatever the region's quorum answers later rests on it. */
+/**
+ * The highest positions that any node of a region has reported as applied. Every later response from the region's
+ * quorum reflects them.
+ */
 export class RegionSeen {
   readonly #positions = new Map<number, Map<ReplicaId, number>>();
 
@@ -119,7 +127,9 @@ export class SessionToken {
     return [...this.#partitions.keys()];
   }
 
-  /** An answer that shows `partition` (null: all) as `node` has it was handed out. */
+  /**
+   * Merges the positions of `node` for `partition` (null: all) into the token, when a response from it is delivered.
+   */
   fold(partition: number | null, node: NodeSeen): void {
     if (partition === null) {
       for (const number of node.partitions.keys()) this.#fold(number, node);

@@ -15,7 +15,7 @@ export class Views {
     this.region = beside?.region ?? new RegionSeen();
   }
 
-  /** Another node is connected, or the same one anew. */
+  /** Resets the node's state after the client connects to another node or reconnects to the same one. */
   connected(): void {
     this.node = new NodeSeen();
   }

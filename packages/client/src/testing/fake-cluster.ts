@@ -18,7 +18,7 @@ import { connectWith, type ConnectOptions } from '../connect.ts';
 import type { Client } from '../client.ts';
 import { FakeHost, type ServerSocket } from './fake-host.ts';
 
-/** A request as it arrived, and the means to answer it. */
+/** A received request, with a function that sends its response. */
 export interface Arrived {
   readonly node: string;
   readonly request: RequestMessage;
@@ -34,7 +34,7 @@ export class FakeCluster {
   readonly silent = new Set<string>();
   /** Nodes from which nothing comes at all, not even that a connection is open: paused, or behind a dead line. */
   readonly unreachable = new Set<string>();
-  /** Nodes that say welcome and answer no ping. */
+  /** Nodes that send a welcome but ignore pings. */
   readonly mute = new Set<string>();
   /** False: the nodes run 0.2, and announce no features. */
   hasFeatures = true;
@@ -51,7 +51,7 @@ export class FakeCluster {
   readonly #sockets = new Map<string, Set<ServerSocket>>();
   /** A frame with such a message in it ends the connection, as one does that a node cannot read. */
   refuses: (message: ClientMessage) => boolean = () => false;
-  /** Answers at once; undefined leaves the request open. */
+  /** Returns the response to send immediately, or undefined to leave the request open. */
   onRequest: (arrived: Arrived) => Answer | undefined = () => undefined;
   welcome: (node: string, hello: HelloMessage) => ServerMessage = (node) => this.welcomeOf(node);
 
@@ -128,7 +128,7 @@ export class FakeCluster {
 
   async connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const client = connectWith(this.host, { endpoints: ['ws://a', 'ws://b'], ...options });
-    // A rejection is looked at by whoever awaits.
+    // Prevent an unhandled rejection. The caller sees the error when it awaits the result.
     client.catch(() => {});
     await this.host.settle();
     return client;

@@ -20,7 +20,7 @@ export interface ServerSocket {
   onClose: () => void;
 }
 
-/** A host whose time stands still until it is told, and whose sockets end in the test. */
+/** A host whose clock advances only on request, and whose sockets connect to the test. */
 export class FakeHost implements Host {
   readonly random: SeededRandom;
   #nowMs = 1_000;
@@ -136,7 +136,7 @@ export class FakeHost implements Host {
     await this.settle();
   }
 
-  /** The process stands still for `ms`: time passes, and the timers come late. */
+  /** Simulates a process pause of `ms`: time passes, and the timers fire late. */
   async pause(ms: number): Promise<void> {
     this.#nowMs += ms;
     await this.settle();

@@ -4,7 +4,7 @@ import { FakeCluster, keyAnswer, track } from './fake-cluster.ts';
 
 const nodes = { 'region-1': ['a', 'b', 'c'] };
 
-/** Four partitions, led by these; every call is answered at once. */
+/** Creates a region of four partitions with the given leaders. It responds to every call immediately. */
 export function ledRegion(leaders: readonly string[]): FakeCluster {
   const made = new FakeCluster(nodes);
   const members = nodes['region-1'].map((node) => ({

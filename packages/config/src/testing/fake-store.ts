@@ -8,7 +8,7 @@ type Stored = string | View<Uint8Array>;
 export class FakeStore {
   readonly entries = new Map<string, Stored>();
   closed = 0;
-  /** Nothing is answered. */
+  /** True if the store sends no responses. */
   silent = false;
   region = 'region-1';
   home = 'region-1';

@@ -32,7 +32,7 @@ export class Writer {
     slowestMs: 0,
   });
   readonly #prefix: string;
-  /** Calls that were answered lately. */
+  /** The calls that completed recently. */
   #recent: { readonly atMs: number; readonly tookMs: number }[] = [];
   #answered = 0;
   #failed = 0;

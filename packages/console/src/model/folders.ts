@@ -19,8 +19,8 @@ const pageKeys = 64;
 const keyBytesMax = 1_024;
 
 /**
- * At least `count` of what stands below `prefix`, if there is so much. However many keys a folder holds, it takes one page: the
- * next one begins behind the folder.
+ * Lists at least `count` direct children of `prefix`, if that many exist. A directory costs at most one page, however
+ * many keys it contains, because the next page starts after it.
  */
 export async function childrenOf(
   list: ListKeys,
@@ -44,7 +44,7 @@ export async function childrenOf(
   }
 }
 
-/** A text above all keys of a folder, and below what follows it. */
+/** Returns a string that sorts after all keys in a directory and before the keys that follow it. */
 export function behind(folder: string): string {
   const room = keyBytesMax - new TextEncoder().encode(folder).length;
   return folder + '\u{10FFFF}'.repeat(Math.max(0, Math.min(8, Math.floor(room / 4))));

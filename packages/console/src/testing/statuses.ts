@@ -81,7 +81,10 @@ export function regionOf(
   };
 }
 
-/** A cluster all of whose nodes have answered; the page is the first one's. `change`: what some of them say otherwise. */
+/**
+ * Builds a cluster in which every node has reported its status, and the first node serves the console. `change`
+ * overrides status fields by node name.
+ */
 export function clusterOf(shape: Shape, change: Readonly<Record<string, Partial<NodeStatus>>> = {}): Cluster {
   return nodesOf(shape).reduce(
     (cluster, node, i) =>

@@ -36,15 +36,15 @@ interface PingUnderWay {
 }
 
 export interface ChannelEvents {
-  /** A region answers, for the first time or from another JetStream domain than before. */
+  /** Called when a region responds for the first time, or from a different JetStream domain than before. */
   reached(region: RegionId): void;
 }
 
 /**
- * Frames over core NATS. A region's nodes share the subject of the region in one queue group. Pings are sent there;
- * the node that answers becomes the contact, which gets all frames on its own subject, so that they keep their order
- * and a large one can go in parts. When it no longer answers, or the server says that it is gone, the next ping finds
- * another.
+ * Sends and receives frames over core NATS. A region's nodes subscribe to the region's subject in one queue group, and
+ * pings go to that subject. The node that responds becomes the contact. It receives all frames on its own subject, so
+ * that they stay in order and a large frame can be sent in parts. If the contact stops responding, or the server
+ * reports that it is gone, the next ping finds another node.
  */
 export class FrameChannel {
   readonly #context: LinkContext;
@@ -206,7 +206,10 @@ export class FrameChannel {
     return made;
   }
 
-  /** The library buffers without end; what has left shows by flushes that are answered, one at a time. */
+  /**
+   * Tracks the bytes that have not been sent yet, because the library's buffer is unbounded. A completed flush confirms
+   * the bytes that were written before it. Only one flush runs at a time.
+   */
   #countUnsent(attached: Attached, bytes: number): void {
     attached.unsentBytes += bytes;
     if (attached.flushing || attached.unsentBytes === 0) return;
@@ -307,7 +310,7 @@ export class FrameChannel {
 
   #settled(ping: PingUnderWay, pong: Pong | null): void {
     const { region, contact, era, pinging } = ping;
-    // A late answer is as good as a timely one, unless the region was let go or cut in between.
+    // A late pong still counts, unless the region was removed or its link was cut in the meantime.
     if (contact.era !== era || this.#contacts.get(region) !== contact) return;
     if (contact.pinging === pinging) contact.pinging = null;
     else if (pong === null) return;

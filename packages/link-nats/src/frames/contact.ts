@@ -15,7 +15,7 @@ export interface Contact {
   /** The ping that is waited for. */
   pinging: symbol | null;
   pingedAtMs: number;
-  /** Grows when the region is lost: answers to pings from before count no more. */
+  /** Incremented when the region is lost, so that responses to earlier pings are ignored. */
   era: number;
 }
 
@@ -34,14 +34,14 @@ export function newContact(): Contact {
   };
 }
 
-/** The answer to a ping, as JSON. */
+/** The response to a ping, sent as JSON. */
 export interface Pong {
   readonly node: string;
   readonly name: string | null;
   readonly domain: string | null;
 }
 
-/** null: not an answer to a ping. */
+/** Returns null if `text` is not a valid response to a ping. */
 export function parsePong(text: string): Pong | null {
   try {
     const { node, name, domain } = JSON.parse(text) as { node?: unknown; name?: unknown; domain?: unknown };

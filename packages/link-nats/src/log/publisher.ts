@@ -30,9 +30,9 @@ interface Item {
 }
 
 /**
- * Publishes this region's own entries, in the order they are given, with a bounded number on their way. When one
- * fails, nothing new is sent until the answers to all others are in; then the log's stream is looked after (it may be
- * gone) and what was not acknowledged is sent again, in order, after a pause. The stream knows repetitions by their id.
+ * Publishes this region's log entries in order, with a bounded number of batches in flight. When a batch fails, the
+ * publisher sends nothing new until all other batches have a response. It then checks the stream, which may have been
+ * deleted, and resends the unacknowledged batches in order after a delay. The stream deduplicates messages by ID.
  */
 export class LogPublisher {
   readonly #context: LinkContext;
@@ -169,7 +169,7 @@ export class LogPublisher {
     return attached.client.publish(subject, part.bytes, {
       headers: logHeaders(batch, part),
       msgID: messageId(batch, part),
-      // Else any stream that takes the subject might answer for ours.
+      // Without this, any stream that captures the subject could acknowledge the message in place of ours.
       expect: { streamName: this.#context.names.stream(batch.region) },
       timeout: this.#context.timing.requestTimeoutMs,
     });
@@ -184,7 +184,7 @@ export class LogPublisher {
       this.#report(error, 'the NATS stream rejected a batch as too large');
       return;
     }
-    // Stays `sent`, so that it is not sent again before the others are answered.
+    // The item stays `sent`, so that it is not resent before the other batches have a response.
     if (this.#attached === attached) {
       this.#open = false;
       this.#failing = true;
@@ -192,7 +192,9 @@ export class LogPublisher {
     this.#report(error, 'failed to publish a batch to the NATS stream; retrying');
   }
 
-  /** Lets go of what is settled at the head of the queue, and tells how far the log is. */
+  /**
+   * Removes acknowledged and rejected batches from the head of the queue, and reports how far each log is published.
+   */
   #shift(): void {
     let told: LogBatch | null = null;
     for (let item = this.#queue[0]; item !== undefined; item = this.#queue[0]) {

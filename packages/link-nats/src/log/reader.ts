@@ -55,10 +55,13 @@ export class LogReader {
     this.#sought = { from: options.from, atMs: performance.now() };
   }
 
-  /** Reads from there. Asked for the same again before anything came, it goes on with that for a while. */
+  /**
+   * Starts reading at `from`. If the call is repeated before any entry arrives, the current search continues for up to
+   * `auditMs`.
+   */
   seek(from: number): void {
     const { auditMs } = this.#context.timing;
-    // Else who asks more often than the search takes would never get an answer.
+    // Otherwise a caller that repeats the request faster than the search completes would never get a result.
     if (from === this.#next && from === this.#sought.from && performance.now() - this.#sought.atMs < auditMs) return;
     this.#sought = { from, atMs: performance.now() };
     this.#next = from;
@@ -178,14 +181,20 @@ export class LogReader {
     events.entries({ partition, region, origin, first, last, bytes });
   }
 
-  /** Whatever the library would mend by itself, it would mend by the broker's sequence: begin anew instead. */
+  /**
+   * Restarts the reader when the consumer reports a problem. The library's own recovery would resume by the broker's
+   * sequence number instead of the log position.
+   */
   async #watch(messages: ConsumerMessages): Promise<void> {
     const interrupt = this.#interrupt;
     for await (const notice of messages.status()) if (isTrouble(notice)) interrupt(notice.type);
     interrupt('ended');
   }
 
-  /** A consumer may stand still and say that all is well; and a stream that was made anew counts from 1 again. */
+  /**
+   * Restarts the reader if its position disagrees with the end of the stream. A consumer can stall while it appears
+   * healthy, and a recreated stream numbers its messages from 1 again.
+   */
   async #audit(log: StreamLog, progress: Progress): Promise<void> {
     const interrupt = this.#interrupt;
     const before = progress.sequence;

@@ -25,7 +25,7 @@ export class VoteMonitor {
   readonly #followed = new Map<string, AbortController>();
   #isStopped = false;
 
-  /** A report is dropped when its region leaves a read unanswered for `silenceMs`. */
+  /** The monitor drops a region's report when that region does not respond to a read for `silenceMs`. */
   constructor(lock: GlobalLock, silenceMs: number) {
     this.#lock = lock;
     this.#silenceMs = silenceMs;

@@ -3,7 +3,7 @@ import type { Leader } from '../hold.ts';
 import type { GlobalLock } from './global-lock.ts';
 import { stragglerMs, VoteMonitor } from './monitor.ts';
 
-/** An observer stops trusting a region that leaves a read unanswered for this long. */
+/** An observer stops trusting a region that does not respond to a read for this long. */
 const silenceMs = 3_000;
 
 /** Returns the leader of a global election. It waits until a majority of the voting regions responds. */

@@ -10,7 +10,7 @@ export class MemoryDb {
   readonly #watchers = new Set<() => void>();
   #version = 0;
   #leaseCount = 0;
-  /** Set: the region answers nothing. */
+  /** True if the region does not respond. */
   isAway = false;
   /** Unset: a watch is refused. */
   canWatch = true;
@@ -114,7 +114,7 @@ export class MemoryDb {
     };
   }
 
-  /** The lease ends, with the keys that hang on it; its holder does not know yet. */
+  /** Expires the lease and deletes its attached keys, without notifying the lease holder. */
   expire(id: string): void {
     this.#leases.delete(id);
     for (const [key, entry] of this.#entries) if (entry.lease === id) this.#write(key, null, null);

@@ -4,7 +4,7 @@ import { readNodeName, type NodeName } from './node-name.ts';
 
 /** Where certificates are, in PEM. */
 export interface CertificateFiles {
-  /** Of the authorities whose certificates are believed. */
+  /** The certificates of the trusted CAs. */
   readonly ca: string;
   /** The own one, and those between it and the authority. */
   readonly cert: string;

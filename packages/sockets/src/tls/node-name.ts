@@ -7,7 +7,10 @@ export interface NodeName {
   readonly node: string;
 }
 
-/** `spiffe://DOMAIN/cluster/CLUSTER/region/REGION/node/NODE`; whoever signs certificates for several systems chooses the domain. */
+/**
+ * Returns `spiffe://DOMAIN/cluster/CLUSTER/region/REGION/node/NODE`. An operator who signs certificates for several
+ * systems can choose the domain.
+ */
 export function nodeUri({ cluster, region, node }: NodeName, domain = 'skerry'): string {
   return `spiffe://${domain}/cluster/${cluster}/region/${region}/node/${node}`;
 }
@@ -18,7 +21,10 @@ export function readNodeName(subjectAltName: string): NodeName | null {
   return names.length === 1 ? (names[0] ?? null) : null;
 }
 
-/** One name after the other, as `DNS:…`, `IP Address:…` or `URI:…`. What is special in a name stands in quotes, commas too. */
+/**
+ * Splits a `subjectaltname` into names such as `DNS:…`, `IP Address:…` or `URI:…`. Special characters in a name,
+ * including commas, are inside quotes.
+ */
 export function splitNames(subjectAltName: string): string[] {
   return (subjectAltName.match(/(?:"(?:[^"\\]|\\.)*"|[^",])+/g) ?? []).map((name) => name.trim());
 }

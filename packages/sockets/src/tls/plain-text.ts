@@ -1,16 +1,16 @@
 import type { Server } from 'node:https';
 import type { Socket } from 'node:net';
 
-/** The first byte of whoever begins with TLS (RFC 8446, section 5.1: a handshake record). */
+/** The first byte that a TLS client sends: the type of a handshake record (RFC 8446, section 5.1). */
 const tlsRecord = 0x16;
-/** Who says nothing at all for so long is let go. */
+/** A connection that sends nothing for this long is closed. */
 const silentMsMax = 10_000;
 
-/** In an answer over HTTP that there can be nothing else; our client shows it. */
+/** The header of the plain HTTP response that explains that TLS is required. The Skerry client displays its value. */
 export const refusalHeader = 'skerry-refusal';
 const refusal = 'this port requires TLS: use https:// or wss://';
 
-/** Whoever speaks plain HTTP to `server` is told so, rather than cut off without a word. */
+/** Makes a TLS server respond to plain HTTP with an explanation, instead of silently closing the connection. */
 export function answerPlainText(server: Server): void {
   const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
   server.removeAllListeners('connection');

@@ -3,7 +3,7 @@ import { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 import { describeName, isSameNode, readNodeName, type NodeName } from './node-name.ts';
 
-/** What is proven of whoever is at the other end: the node it is, or why it is none that is believed. */
+/** The result of authenticating a peer: its node name, or the reason why it is not a trusted node. */
 export type Proof = { readonly name: NodeName } | { readonly problem: string };
 
 const proofs = new WeakMap<WebSocket, Proof>();
@@ -51,7 +51,7 @@ function reasonOf(code: string): string {
   }
 }
 
-/** Why whoever proved this is not `claimed`; null: it is. */
+/** Returns the reason why `proof` does not establish that the peer is `claimed`, or null if it does. */
 export function problemWith(proof: Proof, claimed: NodeName): string | null {
   if ('problem' in proof) return proof.problem;
   return isSameNode(proof.name, claimed)

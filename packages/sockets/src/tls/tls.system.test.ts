@@ -176,7 +176,7 @@ test('nodes prove to each other who they are, on both sides', async () => {
   );
   const client = await proofs(await filesFor(null, { as: 'client' }));
   expect(client.there).toEqual({ problem: 'peer certificate "client" is not a node certificate' });
-  // Believes itself and its own authority alone.
+  // This node has a certificate from another CA, and trusts only that CA.
   const strange = await filesFor(b, { by: foreign, as: 'strange' });
   const ca = join(folder, 'foreign-ca.pem');
   writeFileSync(ca, foreign.cert);

@@ -37,7 +37,7 @@ const filesOf = (folder: string): readonly string[] => readdirSync(folder).filte
 const formatOf = (folder: string): unknown =>
   (JSON.parse(readFileSync(join(folder, identityFileName), 'utf8')) as StorageIdentity).formatVersion;
 
-/** The folder as it is before and after each transaction of the tree, in copies: what a crash there would leave. */
+/** Copies the directory before and after each LMDB transaction, to capture what a crash at that point would leave. */
 async function crashes(folder: string, carry: (environment: Environment) => Promise<unknown>): Promise<string[]> {
   const left: string[] = [];
   const copy = (): void => {

@@ -26,9 +26,9 @@ const emptyFileBytes = 2 * pageBytes;
 type Folder = Pick<OpenFolder, 'folder' | 'environment' | 'identity'>;
 
 /**
- * Sees to it that the folder has a journal, which is empty if it is made now. A crash may come between any two steps: the next
- * opener goes on from there. Builds that know nothing of journals look at the identity file first, so that says the new format
- * before the journal takes a batch, and so before any record is compressed.
+ * Creates an empty journal if the directory has none. After a crash between any two steps, the next open resumes from
+ * there. Versions without journal support read the identity file first. That file therefore gets the new format number
+ * before the journal accepts a batch, and so before any record is compressed.
  */
 export async function ensureJournal(
   { folder, environment, identity }: Folder,
@@ -37,7 +37,7 @@ export async function ensureJournal(
   if (identity.formatVersion === formatWithoutJournal) await emptyRuns(environment);
   const there = readJournalState(environment);
   const state = there ?? newJournalState();
-  // Before the format changes: where there is no room for it, version 0.1 still opens the folder.
+  // Create the journal before the format changes, so that version 0.1 can still open the directory if the disk is full.
   if (there === null) await makeJournal({ disk: new FolderDisk(folder), state, fileBytes });
   // The file first, and last on the way back.
   if (identity.formatVersion !== formatVersion) writeIdentityFile(folder, { ...identity, formatVersion });
@@ -47,8 +47,9 @@ export async function ensureJournal(
 }
 
 /**
- * Carries what a journal holds to the tree, inflates what is compressed, and carries the folder back to the format without either. Only when all is there does the identity
- * file say so. Rejects if the disk has no room for it; the folder is then as good as before.
+ * Downgrades the directory to the format without a journal or compression: decompresses the records, and checkpoints
+ * the journal into LMDB. The identity file changes last. Rejects if the disk has too little space, in which case the
+ * directory remains as usable as before.
  */
 export async function removeJournal({ folder, environment, identity }: Folder): Promise<void> {
   if (identity.formatVersion === formatWithoutJournal) return;

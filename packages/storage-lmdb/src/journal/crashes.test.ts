@@ -78,7 +78,7 @@ async function live(start: Left, random: SeededRandom): Promise<readonly Left[]>
   disk.onStep = onStep;
   tree.onStep = onStep;
   const storage = await open(disk, tree);
-  // Whoever reads it takes it for durable.
+  // A batch that is readable after recovery must be durable, so it counts as acknowledged.
   acknowledged = lastOf(storage, start);
   const from = acknowledged;
   const submits: Promise<void>[] = [];

@@ -23,7 +23,9 @@ async function fill(storage: FolderStorage, from: number, to: number): Promise<v
   for (let number = from; number <= to; number++) await storage.submit([put(number)]);
 }
 
-/** A folder with so many batches. It is left as a kill leaves it: a close changes nothing either. */
+/**
+ * Creates a directory with `count` batches. Closing changes nothing on disk, so the result is the same as after a kill.
+ */
 async function folderOf(count: number): Promise<string> {
   const folder = join(temporaryFolder(), 'node');
   const storage = await open(folder);

@@ -14,8 +14,8 @@ const runs = { from: 'j/', to: 'j0' };
 const recordsMax = 2_048;
 
 /**
- * Puts what the runs hold in its place, and removes them. They go last and all at once, so the folder reads the same after each
- * transaction, to this build and to one of format 7.
+ * Writes the changes in the runs to their own keys, and then deletes all runs in one final transaction. After each
+ * transaction, the directory therefore reads the same, both to this version and to a version that uses format 7.
  */
 export async function emptyRuns(environment: Environment): Promise<void> {
   const held: Map<string, Uint8Array | null> = new Map();

@@ -44,7 +44,7 @@ export interface FoundFile {
   /** Where its last record begins, and where that ends. */
   readonly last: number;
   readonly end: number;
-  /** The next file goes on from here. */
+  /** True if the file is complete, and the journal continues in the next file. */
   readonly isClosed: boolean;
 }
 

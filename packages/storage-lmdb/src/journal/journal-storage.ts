@@ -53,12 +53,13 @@ const sliceBytesMax = 512 * 1_024;
 const slicesAtOnce = 4;
 
 /**
- * The storage port with a journal before a tree. A batch is durable when the journal has it: one write, one sync. The overlay
- * answers for what the tree lacks. When files of the journal are full, the tree gets what the oldest of them has and the others do
- * not overwrite; then the file goes.
+ * Implements `Storage` with a journal (write-ahead log) in front of the LMDB tree. A batch is durable once it is in the
+ * journal, which takes one write and one sync. An in-memory overlay serves the records that the tree lacks. As journal
+ * files fill up, a checkpoint writes the oldest file's records to the tree, except those that later files overwrite,
+ * and then deletes the file.
  *
- * Only full files are carried. Each of their records has a synced one behind it, so if the newest record rots and is taken for one
- * that a crash cut off, the tree has nothing of it, nor half of a batch before it.
+ * Only full files are checkpointed, so each of their records is followed by a synced record. If the newest record is
+ * corrupted and mistaken for a torn write, the tree therefore contains no part of it, and no partial earlier batch.
  */
 export class JournalStorage implements FolderStorage {
   readonly identity: StorageIdentity;
@@ -182,8 +183,8 @@ export class JournalStorage implements FolderStorage {
   }
 
   /**
-   * If it is cut off, the tree has newer values beside older ones. All of them come from files that are still there, and whoever
-   * reads these over the tree sees what is right.
+   * Checkpoints the oldest full files. If it is interrupted, the tree has a mix of older and newer values. The newer
+   * values come from journal files that still exist, so replaying those files over the tree gives the correct state.
    */
   async #carryFull(): Promise<void> {
     while (this.#overlay.fullCount > fullKept) {

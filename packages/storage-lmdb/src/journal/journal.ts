@@ -41,8 +41,9 @@ export async function makeJournal({ disk, state, fileBytes }: JournalOptions): P
 }
 
 /**
- * Of a folder whose tree knows of no journal. A crash may have left files that were made and never used. One with a record means that
- * the tree has gone back, to an older copy or by a damaged meta page: that throws {@link StorageCorruptError}, and nothing is removed.
+ * Removes the journal files of a directory whose tree refers to no journal. A crash may have left files that were
+ * created but never used. A file with a record means that the tree was rolled back, by an older copy or a damaged meta
+ * page. In that case, the function throws {@link StorageCorruptError} and removes nothing.
  */
 export async function removeEmptyFiles(disk: JournalDisk): Promise<void> {
   const files = await disk.list();
@@ -133,7 +134,7 @@ export class Journal {
     await this.#write('batch', this.#count + 1, payload);
     this.#count++;
     this.#at += bytes;
-    // If there is no room for it, whoever needs it will notice.
+    // Create the next file in advance. If the disk is full, the append that needs the file reports the error.
     if (this.#at > this.#fileBytes / 4) this.#makeNext(0).catch(() => {});
     return this.#file;
   }
@@ -188,9 +189,9 @@ export class Journal {
 }
 
 /**
- * Writes the last record of a file anew, and zeros over what a crash cut off behind it. If the process that wrote the record was
- * killed, or ended because its sync failed, the system may have it in memory and the disk may not; a sync alone would not notice.
- * Nobody was told of that record, but whoever reads it now takes it for durable.
+ * Rewrites the last record of a file, and zeroes any torn write after it. If the previous process was killed, or exited
+ * because its sync failed, the record may be in the page cache but not on disk, and a sync alone would not detect that.
+ * The record was never acknowledged, but readers will now treat it as durable.
  */
 async function settle(disk: JournalDisk, { file, content, last, end }: ReadFile): Promise<void> {
   const dirtyEnd = contentEnd(content, end);

@@ -7,7 +7,7 @@ import { whyOf } from '../../parts/asked.ts';
 /** The number of children loaded at first, and with each "more". */
 const childrenAtOnce = 50;
 
-/** What is known of a folder's children. */
+/** The children of a directory that have been loaded so far. */
 export interface Folder {
   readonly children: readonly Child[];
   /** The key after which the next page starts, or null if there is none. */
@@ -15,7 +15,7 @@ export interface Folder {
   readonly problem: string | null;
 }
 
-/** The folders that were opened, by their prefix; '' is the root. */
+/** The key tree: the directories that have been opened, by prefix. The root is ''. */
 export class TreeModel {
   readonly folders: Store<ReadonlyMap<string, Folder>> = new Store(new Map());
   readonly #database: () => Promise<Client>;
@@ -26,7 +26,7 @@ export class TreeModel {
     void this.load('');
   }
 
-  /** The first children of a folder. */
+  /** Loads the first children of a directory, unless they are already loaded. */
   async load(path: string): Promise<void> {
     if (!this.folders.value.has(path)) await this.#extend(path, { children: [], next: null, problem: null });
   }

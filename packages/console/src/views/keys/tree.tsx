@@ -11,7 +11,7 @@ interface Node {
   readonly id: string;
   readonly name: string;
   readonly children?: Node[];
-  /** Of a folder, which is one before anything of it is known. */
+  /** Set on a directory, so that the component shows it as one before its children are loaded. */
   readonly childrenCount?: number;
 }
 
