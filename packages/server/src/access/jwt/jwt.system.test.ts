@@ -158,13 +158,15 @@ test('a watch whose token has expired ends instead of skipping an event', async 
   const admin = await secure.connect(bootstrapToken);
   socket.request(1, { kind: 'watch', key: '', prefix: true, cursor: '' });
   let written = 0;
-  // The node checks its connections only four times a second, so some of these writes happen after the expiry.
+  // The watch fails at the first write after the expiry, unless the node's periodic check closes the connection first.
   while (socket.closed === null && socket.of('answer').at(-1)?.answer.kind !== 'error')
     await admin.ask(setOf(`shop/event-${written++}`, 'v'));
   expect(Date.now() / 1_000).toBeGreaterThanOrEqual(exp);
   const answers = socket.of('answer').map(({ answer }) => answer);
-  expect(answers.at(-1)).toMatchObject({ code: 'UNAUTHENTICATED' });
-  expect(answers.slice(0, -1).filter((answer) => answer.kind !== 'watch' || answer.events.length === 0)).toEqual([]);
+  const pages = answers.filter((answer) => answer.kind === 'watch');
+  const [end] = [...answers.filter((answer) => answer.kind !== 'watch'), ...socket.of('goodbye')];
+  expect(end).toMatchObject({ code: 'UNAUTHENTICATED' });
+  expect(pages.filter(({ events }) => events.length === 0)).toEqual([]);
 });
 
 test('an idle etcd watch ends when its token expires', async () => {
