@@ -16,10 +16,10 @@ import type {
 import { CliError, exitCode } from './exit-code.ts';
 import { cliType } from './types/registry.ts';
 
-/** How long a command tries to reach a node at most. */
+/** The longest time that a command tries to reach a node. */
 const connectTimeoutMsMax = 5_000;
 
-/** More than the client's own limit, which tells more. */
+/** Lets the client's own timeout fire first, because its error has more detail. */
 const connectGraceMs = 20;
 
 /** Opens a connection of `@skerry/client` for the commands. */
@@ -42,13 +42,13 @@ export const connectDatabase: CliContext['connect'] = async (given, signal, opti
     return databaseOf(await connect({ ...common, discover: false, signal: until }), options);
   };
   if (timeoutMs > connectTimeoutMsMax) return open(signal);
-  // One node may answer in time, and its region not.
+  // The first node may respond in time while the rest of the connection setup does not.
   const late = AbortSignal.timeout(timeoutMs + connectGraceMs);
   try {
     return await open(AbortSignal.any([signal, late]));
   } catch (error) {
     const isLate = late.aborted && !signal.aborted;
-    // Where a node has refused, it says so; silence is a timeout.
+    // A refusal has a detail, and is reported as it is. No response at all is a timeout.
     const isSilent = error instanceof SkerryError && error.code === 'NO_ENDPOINT' && error.detail === '';
     if (!isLate && !isSilent) throw error;
     throw new CliError(`timeout: no node responded within ${timeoutMs} ms; nothing was sent`, exitCode.timeout);
@@ -160,8 +160,8 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
       noted({ region: client.connection?.region ?? null });
       return client.members;
     },
-    changeMembers: (change, options) => client.changeMembers({ ...change, ...options }),
-    transferLeadership: (target, options) => client.transferLeadership({ ...target, ...options }),
+    changeMembers: (change) => client.changeMembers(change),
+    transferLeadership: (target) => client.transferLeadership(target),
     regions: (options) => client.regions(options),
     addRegion: (region, urls, options) => client.addRegion(region, urls, options),
     evictRegion: (region, options) => client.evictRegion(region, options),
@@ -177,7 +177,7 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
   };
 }
 
-/** A consistent delete looks and deletes in one step, so that what it says of the key was so at that moment. */
+/** A consistent delete tests and deletes in one transaction, so that `existed` is exact. */
 async function deleteKey(client: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
   if (!options.consistent) return keyResult(await client.delete(key, options));
   if ((options.regions ?? 1) !== 1) return deleteInRegions(client, key, options);
@@ -198,7 +198,10 @@ async function deleteKey(client: Client, key: string, options: WriteOptions): Pr
   };
 }
 
-/** A transaction would wait for other regions before it deletes. The looks precede the delete's two steps, and only set `existed`. */
+/**
+ * Uses a plain delete, because a transaction would wait for other regions before it deletes. The existence checks are
+ * sent before the delete's two steps, and only set `existed`.
+ */
 async function deleteInRegions(client: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
   const exists = async (call: WriteOptions): Promise<boolean> => {
     const { valid, succeeded } = await client.txn({ if: [{ key, version: null }] }, call);
@@ -248,7 +251,7 @@ async function askReceipt(
 
 const timeoutMsDefault = 1_000;
 
-/** For calls whose client side knows no deadline of its own: `late` when it passes. */
+/** Adds a deadline to a client call that has none. Returns `late` when the deadline passes. */
 async function withinDeadline<Result>(
   options: CallOptions,
   call: (signal: AbortSignal) => Promise<Result>,

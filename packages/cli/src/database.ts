@@ -1,114 +1,104 @@
-import type { NodeId, RegionId } from '@skerry/base';
 import type {
   Client,
   Conflict,
   ConflictPage,
   Entry,
   RegionCount,
-  ReplicatedResponse,
   TextEdits,
   Voters,
   WatchedChange,
 } from '@skerry/client';
 import type {
   Member,
-  MemberSpec,
-  NodeStatus,
   Outcome,
   ReceiptState,
-  RegionStatus,
   ValueType,
   valueTypes,
 } from '@skerry/protocol';
 import type { Hold, Scope, Waiting } from '@skerry/recipes';
 import type { Shown } from './shown.ts';
 
+/** The client's methods that commands call as they are. */
+export type ClientCalls = Pick<
+  Client,
+  | 'validate'
+  | 'status'
+  | 'changeMembers'
+  | 'transferLeadership'
+  | 'splitPartitions'
+  | 'regions'
+  | 'addRegion'
+  | 'evictRegion'
+  | 'forceVoters'
+  | 'lockRegions'
+  | 'setLockRegion'
+  | 'replicated'
+  | 'close'
+>;
+
 /**
- * What the commands ask of a cluster, in bytes. `client-database.ts` gives it over a connection of `@skerry/client`;
- * tests give their own.
+ * A cluster as the commands use it. Unlike the client, it has bytes for all values, one pair of methods for all CRDT
+ * types, and a deadline on every call. `client-database.ts` implements it; tests use `testing/memory-database.ts`.
  */
-export interface Database {
+export interface Database extends ClientCalls {
   /** The connection itself, for libraries that take a client. Test doubles have none. */
   readonly client?: Client;
   get(key: string, options: ReadOptions): Promise<KeyResult>;
   set(key: string, value: Uint8Array, options: WriteOptions): Promise<KeyResult>;
-  /** A consistent one tells whether there was such a key. */
-  /** Always a consistent write. False: it timed out. */
+  /** Always a consistent write. Returns false if it timed out. */
   setWithFlags(
     key: string,
     register: { readonly value: Uint8Array; readonly flags: string },
     options: CallOptions,
   ): Promise<boolean>;
+  /** A consistent delete also reports whether the key existed. */
   delete(key: string, options: WriteOptions): Promise<DeleteResult>;
-  /** Keys of one partition, all or none: none if one of them is there, and then it is not valid. */
+  /** Creates keys of one partition atomically. If any of them exists, it creates none, and `valid` is false. */
   createTogether(
     values: readonly { readonly key: string; readonly value: Uint8Array; readonly flags?: string | undefined }[],
     options: CallOptions,
   ): Promise<{ readonly valid: boolean; readonly timeout: boolean; readonly region?: string | null | undefined }>;
-  /** All keys that begin with `prefix`; every one where it is empty. */
+  /** An empty prefix deletes every key. */
   deletePrefix(
     prefix: string,
     options: WriteOptions & { readonly onProgress: (deleted: number) => void },
   ): Promise<{ readonly deleted: number; readonly timeout: boolean; readonly region: string | null }>;
-  /** `null`: no such key, before or after. */
+  /** A null value means that the key does not exist, before or after the swap. */
   swap(
     key: string,
     change: { readonly newValue: Uint8Array | null; readonly oldValue: Uint8Array | null },
     options: CallOptions & Pick<WriteOptions, 'message' | 'skipSchema'>,
   ): Promise<KeyResult>;
-  /** A value of any type but the register; rejects with WRONG_TYPE. */
+  /** Reads a value that is not a register. Rejects with WRONG_TYPE if the key has another type. */
   read(key: string, type: TypedValueType, options: ReadOptions): Promise<ViewResult>;
-  /** A write of any type but the register; rejects with WRONG_TYPE. */
+  /** Changes a value that is not a register. Rejects with WRONG_TYPE if the key has another type. */
   update(key: string, change: Change, options: WriteOptions): Promise<ViewResult>;
-  /** One page of the keys that start with `prefix` and lie above `after`. */
+  /** One page of the keys that start with `prefix` and sort after `after`. */
   list(prefix: string, options: ListOptions): Promise<ListPage>;
   /** Ends when `signal` is aborted. */
   watch(target: WatchTarget, signal: AbortSignal): AsyncIterable<WatchBatch>;
   receipt(receipt: string, options: CallOptions & { readonly waitUntilKnown: boolean }): Promise<ReceiptResult>;
   resolve(ticket: string, options: CallOptions): Promise<KeyResult>;
-  /** One page of the region's ledger, the newest first; `before` is `next` of an earlier page (see the client). */
+  /** One page of the region's conflict ledger, newest first. `before` is the `next` of the previous page. */
   conflicts(
     prefix: string,
     options: CallOptions & { readonly limit: number; readonly before?: string },
   ): Promise<ConflictPage<Uint8Array>>;
   readonly history: HistoryCalls;
-  readonly validate: Client['validate'];
-  /** What the node that answers says of itself. Not blocking: rejects with TIMEOUT. */
-  status(options: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<NodeStatus>;
-  /** The region that answers; null: none at the moment. */
+  /** The region of the connected node, or null while disconnected. */
   region(): string | null;
   home(): string;
-  /** The name of the cluster; null: nobody has told it. */
+  /** The cluster's name, or null while disconnected. */
   cluster(): string | null;
-  /** The address of the connected node; null: none at the moment. */
+  /** The URL of the connected node, or null while disconnected. */
   endpoint(): string | null;
-  /** The nodes of the region as the cluster tells its clients, with the addresses to ask each by. */
+  /** The nodes of the connected region, with their advertised addresses. */
   members(): Promise<readonly Member[]>;
-  changeMembers(
-    change: { readonly add: readonly MemberSpec[]; readonly remove: readonly NodeId[] },
-    options: CallOptions,
-  ): Promise<void>;
-  transferLeadership(
-    target: { readonly partition: number | null; readonly to: NodeId | null },
-    options: CallOptions,
-  ): Promise<void>;
-  /** All regions as the connected node sees them. Not blocking: rejects with TIMEOUT. */
-  regions(options: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<readonly RegionStatus[]>;
-  /** `urls`: where nodes of the region listen for nodes. */
-  addRegion(region: RegionId, urls: readonly string[], options: CallOptions): Promise<void>;
-  evictRegion(region: RegionId, options: CallOptions): Promise<void>;
   votingRegions(options: CallOptions): Promise<Voters>;
-  readonly lockRegions: Client['lockRegions'];
-  readonly setLockRegion: Client['setLockRegion'];
-  forceVoters(region: RegionId, options: CallOptions & { readonly voting: boolean }): Promise<void>;
-  /** Waits until other regions have everything that this region has committed. */
-  replicated(options: CallOptions): Promise<ReplicatedResponse>;
-  splitPartitions(count: number, options: CallOptions): Promise<void>;
-  /** Recipe lock; null: `wait` is false and another holder has it. Rejects when `signal` is aborted. */
+  /** The `lock` recipe. Returns null if `wait` is false and the lock is held. Rejects when `signal` is aborted. */
   lock(name: string, options: LockOptions): Promise<Hold | null>;
-  /** Recipe getLastLog: the suffix of `rawLogs`, in whole lines, that was not returned before for this server. */
+  /** The `getLastLog` recipe: the complete lines at the end of `rawLogs` that were not yet returned for this server. */
   getLastLog(server: string, rawLogs: string, signal: AbortSignal): Promise<string>;
-  close(): Promise<void>;
 }
 
 /** A client method with bytes for values. */
@@ -138,16 +128,16 @@ export interface CallOptions {
 
 export interface ReadOptions extends CallOptions {
   readonly consistent: boolean;
-  /** Local views to merge. */
+  /** The number of local views to merge. */
   readonly r?: number;
   readonly revision?: number;
 }
 
 export interface WriteOptions extends CallOptions {
   readonly consistent: boolean;
-  /** Durable copies wanted before the answer. */
+  /** The number of replicas that must store the write before the response. */
   readonly w?: number;
-  /** For the history. */
+  /** The message that the history records. */
   readonly message?: string;
   /** Writes the value although it may violate a schema. */
   readonly skipSchema?: boolean;
@@ -163,7 +153,7 @@ export interface ListOptions extends CallOptions {
 export type ConflictRecord = Conflict<Uint8Array>;
 export type TypedValueType = Exclude<ValueType, 'register'>;
 
-/** How arguments of changes are given here. */
+/** The TypeScript type of each kind of argument of a change. */
 interface Arguments {
   readonly bytes: Uint8Array;
   readonly integer: bigint;
@@ -172,7 +162,7 @@ interface Arguments {
 }
 type ChangesOf<Type extends Exclude<TypedValueType, 'document'>> = (typeof valueTypes)[Type]['changes'];
 
-/** A write of any type but the register, by its actions. */
+/** A change to a value that is not a register. */
 export type Change =
   | {
       [Type in Exclude<TypedValueType, 'document'>]: {
@@ -191,11 +181,11 @@ export type Change =
 /** Changes the draft in place. */
 export type DocumentEdit = (draft: Record<string, unknown>, text: TextEdits) => void;
 
-/** The answer to a call on one key; docs/client.md. */
+/** The response to a call on one key; see docs/client.md. */
 export interface Answered {
   /** The version's parts, for display. */
   readonly stamp?: object | null;
-  /** It may be older than what was seen before, in another region for example. */
+  /** The response may be older than one that this client has already seen, for example in another region. */
   readonly behind?: true;
   readonly valid: boolean;
   readonly timeout: boolean;
@@ -204,18 +194,18 @@ export interface Answered {
   readonly receipt?: string;
   readonly ticket?: string;
   readonly replicatedTo?: readonly string[];
-  /** Which region answered; null: none did in time. */
+  /** The region that responded, or null if none did in time. */
   readonly region?: string | null | undefined;
 }
 
-/** Of a register. */
+/** The response for a register. */
 export interface KeyResult extends Answered {
   readonly value: Uint8Array | null;
 }
 
-/** Of any other type. */
+/** The response for any other type. */
 export interface ViewResult extends Answered {
-  /** null: no such key, or not told. */
+  /** Null if the key does not exist, or if the response omits the value. */
   readonly view: Shown | null;
 }
 
@@ -234,7 +224,7 @@ export interface LockOptions {
 
 export interface ListPage {
   readonly entries: readonly Entry<Uint8Array>[];
-  /** null: that was all. */
+  /** Null on the last page. */
   readonly next: string | null;
   readonly timeout: boolean;
   /** As in {@link Answered}. */

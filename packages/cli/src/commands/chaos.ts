@@ -140,7 +140,7 @@ function addNodeCommand(context: CliContext): Command {
     const { node, ...urls } = started;
     const add = [{ ...urls, node: nodeId(node), learner: false, replica: null }];
     await withRegion(context, findRegion(state, region), (db) =>
-      db.changeMembers({ add, remove: [] }, untilDone(context)),
+      db.changeMembers({ add, remove: [], ...untilDone(context) }),
     );
     return waitFor([node], { flags, context, then: () => report('added', [node]) });
   });
@@ -163,7 +163,7 @@ function removeNodeCommand(context: CliContext): Command {
     await withRegion(context, others, async (db) => {
       const members = await db.members();
       if (!members.some(({ node }) => node === name)) return;
-      await db.changeMembers({ add: [], remove: [nodeId(name)] }, untilDone(context));
+      await db.changeMembers({ add: [], remove: [nodeId(name)], ...untilDone(context) });
     });
     await sendOrder(state, { action: 'remove', node: name });
     report('removed', [name]);

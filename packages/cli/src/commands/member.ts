@@ -1,5 +1,5 @@
 import { isName, nodeId, type NodeId } from '@skerry/base';
-import type { Member, NodeStatus } from '@skerry/protocol';
+import type { Member, MemberSpec, NodeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import {
   callOptions,
@@ -111,15 +111,19 @@ function transferCommand(context: CliContext): Command {
     .argument('[node]', 'new leader; if omitted, the node that receives the request gives up its leaderships')
     .option('--partition <number>', 'transfer only this partition, as numbered by skerry status', parseIndex);
   return onSession<CallFlags & { partition?: number }>(context, command, async (session, flags, [node]) => {
-    await session.db.transferLeadership(
-      { partition: flags.partition ?? null, to: node === undefined ? null : nameOf(node) },
-      callOptions(flags, session.terminal),
-    );
+    await session.db.transferLeadership({
+      partition: flags.partition ?? null,
+      to: node === undefined ? null : nameOf(node),
+      ...callOptions(flags, session.terminal),
+    });
     return done(session);
   });
 }
 
-type MemberChange = Parameters<Session['db']['changeMembers']>[0];
+interface MemberChange {
+  readonly add: readonly MemberSpec[];
+  readonly remove: readonly NodeId[];
+}
 
 async function change(session: Session, flags: CallFlags, members: MemberChange): Promise<ExitCode> {
   const { db, terminal } = session;
@@ -130,7 +134,7 @@ async function change(session: Session, flags: CallFlags, members: MemberChange)
     void tellHeld(session, members.remove, told).catch(() => {});
   }, progressEveryMs);
   try {
-    await db.changeMembers(members, options);
+    await db.changeMembers({ ...members, ...options });
   } finally {
     clearInterval(timer);
   }

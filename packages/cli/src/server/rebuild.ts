@@ -72,7 +72,7 @@ async function replaceMember(
     );
   try {
     const change = { add: [memberOf(config, replica)], remove: [] };
-    await db.changeMembers(change, { blocking: false, timeoutMs: orderTimeoutMs, signal });
+    await db.changeMembers({ ...change, blocking: false, timeoutMs: orderTimeoutMs, signal });
   } catch (error) {
     if (!isTypedError(error)) throw error;
     throw new CliError(

@@ -21,7 +21,7 @@ import { shownType, type Shown } from '../shown.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { changed } from './memory-values.ts';
 
-/** What the memory database shall answer in place of the truth. */
+/** Responses that the memory database returns instead of computing them. */
 export interface Script {
   readonly write?: Omit<KeyResult, 'region'>;
   readonly receipt?: Omit<ReceiptResult, 'region'>;
@@ -34,22 +34,22 @@ export interface Script {
   readonly lockRegions?: Awaited<ReturnType<Database['lockRegions']>>;
 }
 
-/** A `Map` with the face of a cluster; remembers each call with its options. */
+/** A `Database` over maps. It records each call with its options. */
 export class MemoryDatabase implements Database {
   readonly values = new Map<string, Uint8Array>();
-  /** Of the registers that have flags. */
+  /** The flags of the registers that have any. */
   readonly flags = new Map<string, string>();
-  /** In listings; '1' for the others. */
+  /** The versions that listings show. The default is '1'. */
   readonly versions = new Map<string, string>();
-  /** Of every type but the register. */
+  /** The values that are not registers. */
   readonly views = new Map<string, Shown>();
   readonly calls: unknown[][] = [];
-  /** Those that are held; aborted: lost. */
+  /** The held locks. Aborting a controller makes its holder lose the lock. */
   readonly locks = new Map<string, AbortController>();
   /** Quorum-less writes that are not promoted. */
   pendingCount = 0;
   voters: readonly string[] = [];
-  /** Entries of a page at most, whatever is asked for. */
+  /** The largest page, regardless of the requested limit. */
   pageMax = Number.POSITIVE_INFINITY;
   /** Called before each page is made. */
   onList: () => void = () => {};
@@ -57,9 +57,9 @@ export class MemoryDatabase implements Database {
   inRegion: string | null = 'region-1';
   closed = false;
   onUnlock: () => void = () => {};
-  /** Of every lock; null: it was renewed just now. */
+  /** The remaining time of every lock. Null means its full TTL. */
   lockRemainingMs: number | null = null;
-  /** Calls of `set` under way, now and at most. */
+  /** The current and the highest number of writes in progress. */
   open = 0;
   openMax = 0;
   readonly #positions = new Map<string, number>();
@@ -315,7 +315,7 @@ export class MemoryDatabase implements Database {
     return Promise.resolve();
   }
 
-  /** Waits for whoever has it only until it is told to stop. */
+  /** If the lock is held, this waits until the signal is aborted, even if the holder releases it. */
   async lock(name: string, options: LockOptions): Promise<Hold | null> {
     this.#record('lock', name, options);
     if (this.locks.has(name)) options.onWait({ reason: 'held', holder: 'db1 (pid 7)' });
@@ -361,7 +361,7 @@ export class MemoryDatabase implements Database {
     return Promise.resolve({ ...result, region: this.inRegion });
   }
 
-  /** Without the signal, which says nothing. */
+  /** Omits the signal, which tests do not compare. */
   #record(...call: unknown[]): void {
     const options = call.at(-1);
     if (typeof options === 'object' && options !== null && 'signal' in options) {
@@ -371,7 +371,7 @@ export class MemoryDatabase implements Database {
   }
 }
 
-/** A batch of changes as a watch brings it. */
+/** A batch of changes as a watch delivers it. */
 export function batch(
   cursor: string,
   ...events: readonly [key: string, value: string | null][]
