@@ -3,5 +3,4 @@ export const longFiles: Readonly<Record<string, string>> = {
   'packages/replica/src/partition.ts':
     'One class wires the parts of a partition together and lists the order of its turn.',
   'packages/replica/src/replica.ts': 'One class wires the parts of a node together and lists the order of a turn.',
-  'packages/protocol/src/schemas.ts': 'A flat list with one schema for each message of the protocol.',
 };

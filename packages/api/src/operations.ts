@@ -8,8 +8,7 @@ import type { ValidateOperation } from './validation.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
 
 /**
- * An operation that a client can request from a node. `answers.ts` defines the responses, and `schemas.ts` in the
- * protocol package has the zod schemas of both.
+ * The requests that a client can send to a node. `answers.ts` has the responses.
  *
  * Keys are well-formed text of 1 to 1024 UTF-8 bytes. Values are bytes. `null` means "no such key": as a value, as the
  * `oldValue` of a swap (create if absent), and as its `newValue` (delete if it matches).

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeClientFrame, decodeServerFrame, encodeFrame } from './codec.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { ClientMessage, RequestMessage } from './messages.ts';
-import { clientMessageSchema, serverMessageSchema } from './schemas.ts';
+import { clientMessageSchema, serverMessageSchema } from './testing/message-schemas.ts';
 import { clientMessages, serverMessages, wires } from './testing/arbitraries.ts';
 import { packWire, unpackWire, wireDepthMax, type Wire } from './wire.ts';
 

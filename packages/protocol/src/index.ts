@@ -50,7 +50,6 @@ export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
 export { creditDefault, isRenewal, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';
-export { answerSchema, clientMessageSchema, jsonSchemaOf, operationSchema, serverMessageSchema } from './schemas.ts';
 export {
   httpDeletedResponseSchema,
   httpDocumentResponseSchema,

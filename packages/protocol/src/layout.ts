@@ -15,10 +15,7 @@ export class Refusal extends Error {
   }
 }
 
-/**
- * The encoding of one field type in a positional array. `read` throws {@link Refusal} for everything that `schemas.ts`
- * rejects.
- */
+/** The encoding of one type of field in a positional array. `read` throws {@link Refusal} for an invalid value. */
 export interface Field<T> {
   /** For packages/protocol/README.md. */
   readonly name: string;

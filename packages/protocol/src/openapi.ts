@@ -45,7 +45,8 @@ import {
 } from './openapi-parts.ts';
 import { documentOperations, documentSchemas } from './openapi-documents.ts';
 import { transactionPaths, transactionSchemas } from './openapi-transactions.ts';
-import { jsonSchemaOf, statusAnswerSchema } from './schemas.ts';
+import { jsonSchemaOf } from './json-schema.ts';
+import { statusAnswerSchema } from './status-schema.ts';
 import { schemaPaths, schemaSchemas } from './openapi-schemas.ts';
 
 interface Face extends HttpFace {

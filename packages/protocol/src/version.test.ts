@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
+import { jsonSchemaOf } from './json-schema.ts';
 import { forEarlierClient } from './later-types.ts';
 import * as layouts from './layouts.ts';
 import { protocolVersion } from './messages.ts';
 import { operandLayout, stepLayout, stepResultLayout } from './program-layouts.ts';
-import { clientMessageSchema, jsonSchemaOf, serverMessageSchema } from './schemas.ts';
+import { clientMessageSchema, serverMessageSchema } from './testing/message-schemas.ts';
 
 /**
  * The hash of the messages and their layout, by protocol version. If this test fails, raise `protocolVersion`, add a

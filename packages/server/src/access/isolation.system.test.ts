@@ -3,7 +3,6 @@ import { assertPresent, nodeId, regionId, utf8Encode } from '@skerry/base';
 import { consulRoutes } from '@skerry/consul';
 import {
   httpFaces,
-  operationSchema,
   parseTicket,
   ticketText,
   type Answer,
@@ -13,6 +12,7 @@ import {
 import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { z } from 'zod';
+import { operationSchema } from '../../../protocol/src/testing/message-schemas.ts';
 import { ConsulClient } from '../testing/consul-client.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 type Of<T, Kind> = z.ZodType<Extract<T, { readonly kind: Kind }>> & z.core.$ZodTypeDiscriminable;
 type Asked<Kind> = Of<Operation | ControlOperation, Kind>;
 
-/** Fields that `schemas.ts` defines for all messages. */
+/** Fields that `message-schemas.ts` defines for all messages. */
 interface Common {
   readonly text: z.ZodString;
   readonly key: z.ZodString;

@@ -16,17 +16,17 @@ import {
   summarySchema,
 } from './interval-schemas.ts';
 import { programAnswerShape, programOperationShape } from './program-schemas.ts';
-import { isRead, isWrite } from './codec.ts';
+import { isRead, isWrite } from '../codec.ts';
 import { changeFields, errorCodes, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
 import { leaseAnswerSchemas, leaseOperationSchemas } from './lease-schemas.ts';
-import type { ClientMessage, ServerMessage } from './messages.ts';
-import type { Answer, ControlOperation, FieldKinds, Operation, ValueChange, ValueType, ValueView } from '@skerry/api';
-import { validationSchema } from './http-schemas.ts';
+import type { ClientMessage, ServerMessage } from '../messages.ts';
+import type { ControlOperation, FieldKinds, Operation, ValueChange, ValueType, ValueView } from '@skerry/api';
+import { validationSchema } from '../http-schemas.ts';
+import { statusAnswerSchema } from '../status-schema.ts';
 
 /**
- * Every message once more as zod 4 schemas: for JSON (the HTTP face), for the OpenAPI document, for the tripwire that
- * demands a new protocol version, and as the second opinion that the codec is tested against. Unknown fields are refused.
- * The compiler holds them and the types of `operations.ts` and `messages.ts` equal, at the end of this file.
+ * A second description of every message, in zod. Tests compare the codec with it, and hash it to detect a change that
+ * needs a new protocol version. It refuses unknown fields. The end of this file checks it against the message types.
  */
 
 const namePattern = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/;
@@ -296,27 +296,6 @@ const regionStatus = z.strictObject({
   unconfirmed: z.strictObject({ writes: uint.nullable(), oldestMs: uint.nullable() }).exactOptional(),
   synchronized: z.boolean().exactOptional(),
 });
-const partitionStatus = z.strictObject({
-  partition: uint,
-  role: text,
-  term: uint,
-  leader: node.nullable(),
-  commit: uint,
-  applied: uint,
-  firstIndex: uint,
-  lastIndex: uint,
-  pending: uint,
-  voters: z.array(node),
-  learners: z.array(node),
-  quorum: z.boolean(),
-});
-const status = z.strictObject({
-  node,
-  partitions: z.array(partitionStatus),
-  storageFull: z.boolean(),
-  peers: z.array(node),
-});
-const statusAnswer = z.strictObject({ kind: z.literal('status'), status });
 const ticket = text.exactOptional();
 const replicatedTo = z.array(region).exactOptional();
 
@@ -373,7 +352,7 @@ const answer = z.discriminatedUnion('kind', [
   intervalAnswerSchema,
   z.strictObject({ kind: z.literal('historyStatus'), partitions: z.array(historyStatus) }),
   z.strictObject(programAnswerShape),
-  statusAnswer,
+  statusAnswerSchema,
   z.strictObject({
     kind: z.literal('voters'),
     version: uint,
@@ -496,18 +475,3 @@ export const operationSchema: z.ZodType<Operation | ControlOperation> = operatio
   Operation | ControlOperation,
   typeof operation
 >;
-export const answerSchema: z.ZodType<Answer> = answer satisfies Matching<Answer, typeof answer>;
-
-/** The response of `GET /v1/status`. */
-export const statusAnswerSchema: z.ZodType<Extract<Answer, { kind: 'status' }>> = statusAnswer;
-
-/** JSON Schema of `schema` as it stands on a wire that carries JSON; bytes are described as base64. */
-export function jsonSchemaOf(schema: z.ZodType): Record<string, unknown> {
-  return z.toJSONSchema(schema, {
-    io: 'input',
-    unrepresentable: 'any',
-    override: ({ jsonSchema }) => {
-      if (jsonSchema.title === 'bytes') Object.assign(jsonSchema, { type: 'string', contentEncoding: 'base64' });
-    },
-  }) as Record<string, unknown>;
-}
