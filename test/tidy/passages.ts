@@ -60,6 +60,23 @@ export function literalsOf({ path, text }: SourceFile): Literal[] {
   return literals;
 }
 
+/** The comments of a TypeScript or JavaScript file, without their markers. Consecutive line comments form one passage. */
+export function commentsOf({ path, text }: SourceFile): Passage[] {
+  const passages: { line: number; text: string }[] = [];
+  let [line, counted, previousEnd] = [1, 0, -1];
+  for (const { type, value, start, end } of parseSync(path, text).comments) {
+    line = lineAt({ line, text: text.slice(counted) }, start - counted);
+    counted = start;
+    const prose = value.replaceAll(/^[ \t]*\*/gm, '').replaceAll(/\{@link [^}]*\}/g, masked);
+    const previous = passages.at(-1);
+    const isContinued = type === 'Line' && previousEnd >= 0 && /^\n *$/.test(text.slice(previousEnd, start));
+    if (isContinued && previous !== undefined) previous.text += `\n${prose}`;
+    else passages.push({ line, text: prose });
+    previousEnd = type === 'Line' ? end : -1;
+  }
+  return passages;
+}
+
 /** The lines of a YAML, JSON or Helm file, comments included, without their keys. */
 export function configurationLinesOf({ text }: SourceFile): Passage[] {
   return text

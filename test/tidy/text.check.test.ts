@@ -3,8 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { linkFindings, linkTargetsOf, referenceFindings } from './links.ts';
 import { parseMarkdown } from './markdown.ts';
 import { commitHashFindings, sourcePathFindings, tableFindings } from './pages.ts';
+import { commentsOf } from './passages.ts';
 import { listFiles, readSource, report, type Finding } from './source.ts';
-import { hasMessages, messagesOf, wordingFindings } from './wording.ts';
+import { hasMessages, isSource, messagesOf, wordingFindings } from './wording.ts';
 
 /** Files or directories to check, separated by spaces. The default is the whole repository. */
 const selection = (process.env['SKERRY_CHECK_ONLY']?.match(/\S+/g) ?? ['.']).map((path) => posix.join('/', path, '/'));
@@ -19,15 +20,16 @@ const sources = paths
   .filter((path) => hasMessages(path) && isSelected(path))
   .map(readSource)
   .map((file) => ({ ...file, messages: messagesOf(file) }));
+const code = paths.filter((path) => isSource(path) && isSelected(path)).map(readSource);
 
 /** Fails with a plain list, which is easier to read and to filter than a diff. */
 function expectNone(findings: readonly Finding[]): void {
   if (findings.length > 0) expect.fail(`${findings.length} found:\n${report(findings)}`);
 }
 
-describe('docs and messages:', () => {
+describe('docs, messages and comments:', () => {
   test('every selected path contains something to check', () => {
-    const checked = [...pages, ...sources];
+    const checked = [...pages, ...sources, ...code];
     expect(selection.filter((prefix) => !checked.some(({ path }) => isBelow(path, prefix)))).toEqual([]);
   });
 
@@ -45,6 +47,10 @@ describe('docs and messages:', () => {
 
   test('messages use standard terms', () => {
     expectNone(sources.flatMap((file) => wordingFindings(file, file.messages)));
+  });
+
+  test('comments use standard terms', () => {
+    expectNone(code.flatMap((file) => wordingFindings(file, commentsOf(file))));
   });
 
   test('user pages contain no commit hash', () => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { linkFindings, linkTargetsOf, referenceFindings } from './links.ts';
 import { parseMarkdown, type MarkdownPage } from './markdown.ts';
 import { commitHashFindings, sourcePathFindings, tableFindings } from './pages.ts';
+import { commentsOf } from './passages.ts';
 import { report, type Finding } from './source.ts';
 import { hasMessages, messagesOf, wordingFindings } from './wording.ts';
 
@@ -67,6 +68,22 @@ describe('wording', () => {
     const file = { path, text: lines.join('\n') };
     return wordingFindings(file, messagesOf(file));
   };
+
+  test('comments are checked across their lines, except for the code in them', () => {
+    const lines = [
+      "const folder = 'é // whoever'; // The folder.",
+      '/**',
+      ' * It is turned',
+      ' * away; see `stamp` and {@link answer}.',
+      ' */',
+      '// The node may go',
+      '// on. It is put',
+      'f();',
+      '// back.',
+    ];
+    const file = { path: 'a.ts', text: lines.join('\n') };
+    expect(linesOf(wordingFindings(file, commentsOf(file)))).toEqual([1, 3, 6]);
+  });
 
   test('a finding gives the line and the replacement, also for a phrase that spans lines', () => {
     expect(report(inPage('# Folders', '', 'A node', 'is *turned*', 'away.'))).toBe(

@@ -43,6 +43,6 @@ export function messagesOf(file: SourceFile): Passage[] {
   return literalsOf(file).filter((literal) => literal.isJsx || isMessage(literal));
 }
 
-function isSource(path: string): boolean {
+export function isSource(path: string): boolean {
   return sourceExtensions.some((extension) => path.endsWith(extension));
 }
