@@ -5,8 +5,8 @@ import { ByteReader, ByteWriter, crc32, DecodeError, hashText, utf8Encode } from
  * has been rotated out, and in an older copy of the log.
  *
  * Line numbers break on rotation, and timestamps break when two records share a second. The position is therefore a
- * record count plus two lists of hashes. Hashes of the first records detect a rotation, and hashes of the last {@link
- * tailMax} returned records locate where those records end now.
+ * record count plus two lists of hashes. Hashes of the first records detect a rotation, and hashes of the last
+ * {@link tailMax} returned records locate where those records end now.
  */
 export interface LogPosition {
   /** Records returned so far, over all rotations. For people. */

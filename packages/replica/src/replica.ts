@@ -51,8 +51,8 @@ import type { Release } from './state/cluster-version.ts';
 const fullHandOverMs = 3_000;
 
 /**
- * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and {@link
- * flush} returns the resulting {@link Effects}. Methods that take `now` may be called any number of times in a turn.
+ * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and
+ * {@link flush} returns the resulting {@link Effects}. Methods that take `now` may be called any number of times in a turn.
  * The caller invokes `flush` once at the end of the turn.
  */
 export class Replica {

@@ -39,8 +39,8 @@ const callsLeft = 24;
 const rejectAfterMs = 1;
 
 /**
- * Routes a client's calls to the regions of a cluster. Each region has a {@link Dispatcher}, and the {@link
- * RegionSelector} decides which region is in use.
+ * Routes a client's calls to the regions of a cluster. Each region has a {@link Dispatcher}, and the
+ * {@link RegionSelector} decides which region is in use.
  *
  * The central invariant is that a write is retried only in the region to which it was first sent. If the client gives
  * up on that region, the write is undecided and gets a ticket. All other calls continue in another region, unless they

@@ -97,8 +97,8 @@ export function encodeGossip(writer: ByteWriter, message: GossipMessage): void {
 }
 
 /**
- * Reads one message and leaves any later bytes unread. The facts' bytes are views of the input. Throws {@link
- * DecodeError}.
+ * Reads one message and leaves any later bytes unread. The facts' bytes are views of the input. Throws
+ * {@link DecodeError}.
  */
 export function decodeGossip(reader: ByteReader): GossipMessage {
   return layout.read(reader);

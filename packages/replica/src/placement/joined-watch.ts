@@ -170,8 +170,8 @@ export class JoinedWatch {
   }
 
   /**
-   * Restarts with a full state. A client that has received part of a state must request the new one itself; see {@link
-   * stateBroken}.
+   * Restarts with a full state. A client that has received part of a state must request the new one itself; see
+   * {@link stateBroken}.
    */
   #startOver(): void {
     this.stop();

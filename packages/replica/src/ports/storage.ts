@@ -51,8 +51,8 @@ export interface Storage extends StorageSource {
    * Writes a batch atomically, after all batches submitted before it, and resolves once it is synced to disk. Calls are
    * pipelined, so the caller may submit the next batch without waiting. Within a batch, the last write to a key wins.
    *
-   * A full disk does not reject: the batch stays queued, in order, and is retried until there is space (see {@link
-   * StorageEvents.onFull}). Any other failure rejects with {@link StorageFailedError}, and this batch and all later
+   * A full disk does not reject: the batch stays queued, in order, and is retried until there is space (see
+   * {@link StorageEvents.onFull}). Any other failure rejects with {@link StorageFailedError}, and this batch and all later
    * ones are lost. The process must then stop responding, exit and recover by a restart, because the disk's content is
    * unknown after a failed sync.
    */

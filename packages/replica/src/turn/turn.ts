@@ -36,8 +36,8 @@ interface Waiting {
 
 /**
  * The context that all components of a node share: the current clock reading, the store, and the effects collected
- * during a turn (one iteration of the event loop). An effect that must wait for durability is registered with {@link
- * whenDurable}.
+ * during a turn (one iteration of the event loop). An effect that must wait for durability is registered with
+ * {@link whenDurable}.
  */
 export class Turn {
   readonly options: ReplicaOptions;

@@ -29,8 +29,8 @@ interface Item {
   /** The number of writes in the command. A command with entries from another region contains many. */
   readonly operations: number;
   /**
-   * The cost of applying the command: the bytes that nodes must decode, apart from the values of `keys` (see {@link
-   * Decoding}).
+   * The cost of applying the command: the bytes that nodes must decode, apart from the values of `keys` (see
+   * {@link Decoding}).
    */
   readonly decodes: number;
   readonly keys: readonly string[];

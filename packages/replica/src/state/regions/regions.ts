@@ -69,8 +69,8 @@ export class Regions {
   }
 
   /**
-   * The position up to which all entries of the log are applied. Some later entries may be applied too (see {@link
-   * Arrivals}).
+   * The position up to which all entries of the log are applied. Some later entries may be applied too (see
+   * {@link Arrivals}).
    */
   applied(origin: ReplicaId): number {
     return this.arrivals.wholeUpTo(origin, this.received(origin));
